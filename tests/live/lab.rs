@@ -6,7 +6,7 @@ use std::fs;
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
-use std::sync::atomic::{AtomicU8, Ordering};
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
 /// Which tests run.
@@ -63,22 +63,25 @@ pub struct Lab {
     pub network: String,
     /// The machines, when the hosts are not sandbox hosts.
     pub machines: Option<Machines>,
+    /// Keeps the network of sandbox hosts for this lab.
+    _claim: Option<TcpListener>,
 }
 
-static NEXT: AtomicU8 = AtomicU8::new(0);
+/// A lab listens to this port on its first address, so that a test that runs beside it takes another network.
+const CLAIM_PORT: u16 = 2099;
 
-/// A network whose first five addresses have no listener on the ports that labs use.
-fn free_network() -> String {
-    let offset = u8::try_from(std::process::id() % 100).expect("small");
-    for _ in 0..100 {
-        let third = 100 + (offset + NEXT.fetch_add(1, Ordering::Relaxed)) % 150;
-        let free = (1..=5).all(|host| {
-            [2181, 3030, 5066, 5601, 6379, 8080, 9092, 9093, 9200, 9201, 9210, 9300, 9301, 9310, 18630]
-                .iter()
-                .all(|port| TcpListener::bind((format!("127.0.{third}.{host}"), *port)).is_ok())
-        });
-        if free {
-            return format!("127.0.{third}");
+/// Takes a network that no other lab has, and whose first five addresses have no listener on the ports that labs use.
+fn claim_network() -> (String, TcpListener) {
+    const PORTS: &[u16] = &[2181, 3030, 5066, 5601, 6379, 8080, 9092, 9093, 9200, 9201, 9210, 9300, 9301, 9310, 18630];
+    // Labs take turns with the networks: clients of one that has just ended may still be sending.
+    static NEXT: AtomicU32 = AtomicU32::new(0);
+    for _ in 0..150 {
+        let third = 100 + (std::process::id() + NEXT.fetch_add(1, Ordering::Relaxed)) % 150;
+        let network = format!("127.0.{third}");
+        let listen = |host: u8, port: u16| TcpListener::bind((format!("{network}.{host}"), port));
+        let Ok(claim) = listen(1, CLAIM_PORT) else { continue };
+        if (1..=5).all(|host| PORTS.iter().all(|port| listen(host, *port).is_ok())) {
+            return (network, claim);
         }
     }
     panic!("no free loopback network");
@@ -91,7 +94,8 @@ impl Lab {
         // The default place of sandbox hosts. The controller has a folder of its own elsewhere.
         let hosts = Path::new("/var/tmp/es_cluster").join(&cluster);
         let controller = std::env::temp_dir().join(&cluster).join("controller");
-        Self { controller, hosts, network: free_network(), cluster, machines: None }.begin(text)
+        let (network, claim) = claim_network();
+        Self { controller, hosts, network, cluster, machines: None, _claim: Some(claim) }.begin(text)
     }
 
     /// The same on separate machines: in the file, hosts that are reached over SSH take the place of the sandbox hosts.
@@ -103,7 +107,7 @@ impl Lab {
         assert!(text.contains(cluster_node), "{text}");
         let reached = format!("{cluster_node}\n    {}\n   ", machines.ssh_node());
         let text = text.replace(" transport=\"local\"", "").replace(cluster_node, &reached);
-        Self { controller, hosts, network, cluster, machines: Some(machines) }.begin(&text)
+        Self { controller, hosts, network, cluster, machines: Some(machines), _claim: None }.begin(&text)
     }
 
     fn begin(self, text: &str) -> Self {

@@ -1,7 +1,10 @@
-//! Real ZooKeeper in versions that write their logs in different ways.
+//! Real ZooKeeper in versions that differ: in how they write their logs, and in the data that they start with.
 
-use crate::lab::Lab;
+use crate::lab::{Lab, until};
+use crate::reference::java;
 use std::fs;
+use std::path::PathBuf;
+use std::time::Duration;
 
 const CLUSTER: &str = r#"
 cluster "{cluster}" { user "es_cluster"; supervisor "supervisord"; }
@@ -9,6 +12,73 @@ versions { supervisord "4.3.0"; jdk "11.0.13"; zookeeper "VERSION"; }
 hosts { node1 address="{network}.1" transport="local"; }
 roles { zookeeper on="node1" { heap "64m"; }; }
 "#;
+
+const OLD_ENSEMBLE: &str = r#"
+cluster "{cluster}" { user "es_cluster"; supervisor "supervisord"; }
+versions { supervisord "4.3.0"; jdk "11.0.13"; zookeeper "3.4.13"; }
+rollout { canary 1 soak="1s"; }
+hosts { "node[1-3]" address="{network}.[1-3]" transport="local"; }
+roles { zookeeper on="node[1-3]" { heap "64m"; }; }
+"#;
+
+/// The setting that the refusal `zookeeper.snapshot` recommends.
+const FREQUENT_SNAPSHOTS: &str = "config { snapCount 10; }";
+
+/// The output of ZooKeeper's own client, connected to the member on a host.
+fn client(lab: &Lab, host: u8, command: &[&str]) -> String {
+    let server = format!("{}:2181", lab.address(host));
+    let words = [&["-server", &server], command].concat();
+    java(lab, "node1", ("zookeeper-3.4.13", "lib"), "org.apache.zookeeper.ZooKeeperMain", &words)
+}
+
+fn snapshots(lab: &Lab, host: u8) -> Vec<PathBuf> {
+    let folder = lab.prefix(&format!("node{host}")).join("data/zookeeper/version-2");
+    let files = fs::read_dir(folder).expect("its data").flatten();
+    files.filter(|file| file.file_name().to_string_lossy().starts_with("snapshot.")).map(|file| file.path()).collect()
+}
+
+/// Makes three members of 3.4.13 write a snapshot each, as `docs/upgrades.md` says. The file is as before in the end.
+pub(crate) fn write_snapshots(lab: &Lab) {
+    let role = "zookeeper on=\"node[1-3]\" {";
+    let with_setting = format!("{role} {FREQUENT_SNAPSHOTS};");
+    lab.edit(role, &with_setting);
+    lab.esapply(&[]).expect(0);
+    for _ in 0..10 {
+        client(lab, 1, &["ls", "/"]);
+    }
+    until("a snapshot on each member", Duration::from_mins(1), || (1..=3).all(|host| !snapshots(lab, host).is_empty()));
+    lab.edit(&with_setting, role);
+}
+
+#[test]
+#[ignore = "two rollouts"]
+fn an_ensemble_without_any_snapshot_is_upgraded_as_its_refusal_says() {
+    let lab = Lab::new("no-snapshot", OLD_ENSEMBLE);
+    let change_version = |from: &str, to: &str| {
+        lab.edit(from, to);
+        lab.esplan(&["lock"]).expect(0);
+    };
+    lab.esplan(&["lock"]).expect(0);
+    lab.esapply(&[]).expect(0);
+    // A member that joins after the first election gets an empty snapshot. Whether one does is chance.
+    for snapshot in (1..=3).flat_map(|host| snapshots(&lab, host)) {
+        fs::remove_file(snapshot).expect("removed");
+    }
+    client(&lab, 1, &["create", "/kept", "quetzal"]);
+
+    change_version("3.4.13", "3.6.3");
+    let refusal = lab.esplan(&[]).expect(7).text();
+    assert!(refusal.contains(FREQUENT_SNAPSHOTS), "{refusal}");
+
+    change_version("3.6.3", "3.4.13");
+    write_snapshots(&lab);
+    change_version("3.4.13", "3.6.3");
+    lab.esapply(&[]).expect(0);
+    for host in 1..=3 {
+        let answer = client(&lab, host, &["get", "/kept"]);
+        assert!(answer.contains("quetzal"), "node{host}: {answer}");
+    }
+}
 
 #[test]
 #[ignore = "four versions"]

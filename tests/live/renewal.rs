@@ -1,11 +1,11 @@
 //! The older reference platform gets current versions in four steps, under a writer. This is the first one; `renewal_to_current`
 //! has the others.
 
+use crate::ensemble::write_snapshots;
 use crate::lab::{Lab, until};
 use crate::load::{Load, Watched};
 use crate::look::http;
 use crate::reference::{lab, older};
-use std::fs;
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Duration;
@@ -70,20 +70,6 @@ fn smaller() -> String {
     format!("{before}{after}")
 }
 
-/// A follower of ZooKeeper 3.4 that never got a snapshot does not start with 3.5 or later. The refusal says what to copy.
-fn copy_snapshots(lab: &Lab) {
-    let folder = |host: u8| lab.prefix(&format!("node{host}")).join("data/zookeeper/version-2");
-    let snapshot = |host: u8| {
-        let files = fs::read_dir(folder(host)).expect("its data").flatten();
-        files.map(|file| file.path()).find(|path| path.to_string_lossy().contains("/snapshot."))
-    };
-    let one = (1..=3).find_map(snapshot).expect("the first leader wrote one");
-    for host in (1..=3).filter(|host| snapshot(*host).is_none()) {
-        let copied = Command::new("cp").arg("-p").arg(&one).arg(folder(host)).status().expect("cp");
-        assert!(copied.success());
-    }
-}
-
 /// The smaller platform, with the archives for all steps.
 pub(crate) fn platform(name: &str) -> Lab {
     let lab = lab(name, &smaller());
@@ -101,6 +87,6 @@ fn the_older_platform_gets_the_last_versions_that_join_it() {
     let lab = platform("renewal");
     lab.esplan(&["lock"]).expect(0);
     lab.esapply(&[]).expect(0);
-    copy_snapshots(&lab);
+    write_snapshots(&lab);
     step(&lab, FIRST);
 }

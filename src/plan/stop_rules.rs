@@ -78,6 +78,7 @@ pub(super) fn fully_up(known: &Known<'_>) -> BTreeSet<ServiceName> {
 /// first, and the rules are checked when they are up.
 pub(super) fn judge(input: &PlanInput<'_>, fully_up: &BTreeSet<ServiceName>, steps: &[Step], safety: &mut Safety) {
     warn_of_unhealthy(input, steps, safety);
+    let checked_after_restore = checked_after_restore(steps);
     for id in stopped(steps) {
         let Some(instance) = input.platform.instance(id).filter(|instance| fully_up.contains(&instance.service)) else {
             continue;
@@ -93,14 +94,34 @@ pub(super) fn judge(input: &PlanInput<'_>, fully_up: &BTreeSet<ServiceName>, ste
             Some((rule, verdict))
         });
         let broken_rules: Vec<_> = broken_rules.collect();
-        // While data moves, a missing copy may be on its way. The run checks all rules again before the stop.
-        let passes = broken_rules.iter().any(|(rule, _)| rule.passes);
+        // A missing copy may be on its way while data moves, or be held back by a setting that the plan restores first.
+        // The run checks all rules again before the stop.
+        let awaits_restore = drain.is_none() && checked_after_restore.contains(id);
+        let passes = awaits_restore || broken_rules.iter().any(|(rule, _)| rule.passes);
         for (rule, verdict) in broken_rules {
             let name = instance.module.rule(rule.name.as_str());
             let stop = ForbiddenStop { id, rule, name, says: &verdict.says, passes, is_drained: drain.is_some() };
             stop.refuse(input, safety);
         }
     }
+}
+
+/// Instances whose rules the run checks after it has restored a setting that an interrupted run left changed in their
+/// service. Instances that all stop together have no such check: only the plan's refusal protects them.
+fn checked_after_restore(steps: &[Step]) -> BTreeSet<&InstanceId> {
+    let mut restored_services = BTreeSet::new();
+    let mut instances = BTreeSet::new();
+    for step in steps {
+        if let StepKind::Undo { service, .. } = &step.kind {
+            restored_services.insert(service);
+        }
+        for roll in step.kind.rolls() {
+            if restored_services.contains(&roll.service) && roll.has(|action| matches!(action, Action::CheckSafe)) {
+                instances.insert(&roll.instance);
+            }
+        }
+    }
+    instances
 }
 
 /// A stop that a rule does not allow now.

@@ -1,12 +1,18 @@
 //! Changes of services that were unhealthy before.
 
-use crate::platform::declare::declare;
-use crate::platform::drive::{self, Applied, How, converge, converged, paused, with_faults};
-use crate::platform::spec::{Change, example};
-use es_cluster::desired::Instance;
-use es_cluster::model::Digest;
-use es_cluster::sim::{Behaviour, Faults, GenerationFault};
-use std::collections::BTreeMap;
+use crate::apply::store_changed;
+use crate::platform::declare::{declare, service_name};
+use crate::platform::drive::{
+    self, Applied, How, apply_plan, converge, converged, observe, paused, plan_of, with_faults,
+};
+use crate::platform::spec::{Change, Drift, example};
+use es_cluster::desired::{Instance, Platform};
+use es_cluster::host::Connections as _;
+use es_cluster::inventory::Inventory;
+use es_cluster::model::{Digest, Name};
+use es_cluster::probe::{check_stop_rules, running_with_stop_rules};
+use es_cluster::sim::{Behaviour, Faults, GenerationFault, SimCluster};
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Changes a setting of several instances. `ailing` chooses which generations ail, from those before and after the change.
 async fn changed_while(ailing: impl Fn(&[Digest], &[Digest]) -> Vec<Digest>) -> (Applied, usize) {
@@ -55,5 +61,73 @@ fn a_healthy_instance_is_not_stopped_while_another_one_fails() {
         let last = |digests: &[Digest]| digests.last().copied();
         let (applied, _) = changed_while(|old, new| last(old).into_iter().chain(last(new)).collect()).await;
         assert_eq!((applied.exit_code(), applied.disturbed().len()), (4, 1), "{}", applied.report());
+    });
+}
+
+/// Observes the platform with the answers to its safety rules, as `esplan` does.
+async fn observe_with_rules(cluster: &SimCluster, platform: &Platform) -> Inventory {
+    let mut inventory = observe(cluster, platform).await;
+    let instances = running_with_stop_rules(platform, &inventory);
+    check_stop_rules(platform, &mut inventory, &instances, cluster.services().as_ref()).await;
+    inventory
+}
+
+fn lose_copies(cluster: &SimCluster) {
+    let rule = Name::new("only-copy").expect("name");
+    with_faults(cluster, Faults { never_safe: BTreeSet::from([rule]), ..Faults::default() });
+}
+
+/// Leaves the store as a run does that is lost during a restart.
+fn leave_setting_changed(cluster: &SimCluster, platform: &Platform) {
+    let member = platform.declared.values().position(|one| one.service == service_name(1)).expect("the store");
+    drive::drift(cluster, platform, Drift::UndoLeft(member));
+}
+
+/// Goes on with a change after a lost run has left a setting changed. Copies are missing when the plan is made.
+async fn continued_without_copies(copies_return: bool) -> Applied {
+    let (cluster, platform) = store_changed().await;
+    lose_copies(&cluster);
+    let (plan, _) = plan_of(&platform, &observe_with_rules(&cluster, &platform).await);
+    assert!(!plan.refusals.is_empty(), "without a lost run, missing copies refuse the plan");
+
+    leave_setting_changed(&cluster, &platform);
+    let inventory = observe_with_rules(&cluster, &platform).await;
+    let (plan, _) = plan_of(&platform, &inventory);
+    assert!(plan.refusals.is_empty(), "{:?}", plan.refusals);
+    assert!(plan.warnings.iter().any(|warning| warning.name.as_str() == "beta.only-copy"), "{:?}", plan.warnings);
+    if copies_return {
+        with_faults(&cluster, Faults::default());
+    }
+    apply_plan(&cluster, &platform, &inventory, plan, &How::default()).await
+}
+
+#[test]
+fn copies_that_a_lost_run_holds_back_do_not_refuse_the_next_run() {
+    paused(async { continued_without_copies(true).await.assert_done() });
+}
+
+#[test]
+fn nothing_is_stopped_if_copies_stay_missing_after_a_lost_run() {
+    paused(async {
+        let applied = continued_without_copies(false).await;
+        assert!(applied.failure().why.contains("not safe to stop"), "{}", applied.report());
+        assert!(applied.disturbed().is_empty(), "{}", applied.report());
+    });
+}
+
+/// The run would not check the rules again.
+#[test]
+fn a_stop_of_all_instances_together_stays_refused_after_a_lost_run() {
+    paused(async {
+        let mut spec = example();
+        spec.services[1].recreate = true;
+        let (cluster, _) = converged(&spec, Behaviour::default(), 7).await;
+        drive::settle(&cluster).await;
+        let platform = declare(&spec.changed(Change::Version(1)));
+        cluster.declare(&platform);
+        lose_copies(&cluster);
+        leave_setting_changed(&cluster, &platform);
+        let (plan, _) = plan_of(&platform, &observe_with_rules(&cluster, &platform).await);
+        assert!(plan.refusals.iter().any(|refusal| refusal.name.as_str() == "beta.only-copy"), "{:?}", plan.refusals);
     });
 }

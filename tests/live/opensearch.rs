@@ -1,11 +1,13 @@
 //! Real OpenSearch: a cluster from nothing, and a change of its settings under writes.
 
-use crate::lab::Lab;
+use crate::lab::{Lab, until};
 use crate::load::{Load, Watched};
 use crate::look;
+use crate::road::kill_at;
 use std::fs;
 use std::path::PathBuf;
 use std::process::Command;
+use std::time::Duration;
 
 const CLUSTER: &str = r#"
 cluster "{cluster}" { user "es_cluster"; supervisor "supervisord"; }
@@ -73,11 +75,21 @@ fn converges_and_changes(lab: &Lab) {
     lab.edit("recovery-rate \"40m\"", "recovery-rate \"50m\"");
     assert!(!lab.esapply(&[]).expect(0).text().contains("stop"), "it takes effect without a restart");
     lab.edit("heap \"256m\"", "heap \"280m\"");
+    lose_controller_while_canary_starts(lab);
     let ran = lab.esapply(&[]).expect(0).text();
     assert!(ran.contains("soak"), "one instance comes first: {ran}");
     load.finish();
     lab.esplan(&["--detailed-exitcode"]).expect(0);
     gets_another_host(lab);
+}
+
+/// The canary joins without its controller, which would have allowed replicas again. So shards have only one copy.
+fn lose_controller_while_canary_starts(lab: &Lab) {
+    kill_at(lab, "await ready");
+    until("a plan with the canary up and its replicas missing", Duration::from_mins(5), || {
+        let health = look::http("GET", &lab.address(1), 9200, "/_cluster/health?wait_for_nodes=3&timeout=1s", None);
+        health.is_some_and(|(status, _)| status == 200) && lab.esplan(&[]).text().contains("opensearch.only-copy")
+    });
 }
 
 /// A node joins, and leaves again, and the others go on.

@@ -81,7 +81,7 @@ fn make_index(lab: &Lab, name: &str, expected: &AtomicU64) {
 
 /// Starts a run, and kills it as soon as its journal shows that `moment` has begun. A run ends by itself when a process that
 /// a killed run was stopping ends after the plan was made: then the next one is killed.
-fn kill_at(lab: &Lab, moment: &str) {
+pub(crate) fn kill_at(lab: &Lab, moment: &str) {
     let begun = format!("\"action\":\"{moment}\"");
     for _ in 0..5 {
         let mut apply = lab.command("esapply", &["--yes", "--quiet"]).spawn().expect("esapply");

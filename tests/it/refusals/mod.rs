@@ -63,7 +63,10 @@ fn every_rule_refuses_with_its_name_and_a_way_out_and_can_be_waived() {
     }
     let named: BTreeSet<&str> = rules.iter().filter_map(|(_, case)| Some(case.as_ref()?.name.as_str())).collect();
     let unnamed: Vec<&&str> = Refusal::ALL.iter().filter(|name| !named.contains(**name)).collect();
-    assert!(unnamed.is_empty(), "rules of the planner without a case in tests/it/refusals/own.rs: {unnamed:?}");
+    assert!(
+        unnamed.is_empty(),
+        "rules of the planner without a case in tests/it/refusals/planner_rules.rs: {unnamed:?}"
+    );
     assert!(broken.is_empty(), "\n{}", broken.join("\n"));
     compare(&texts);
 }

@@ -106,8 +106,8 @@ pub(super) fn judge(input: &PlanInput<'_>, fully_up: &BTreeSet<ServiceName>, ste
     }
 }
 
-/// Instances whose rules the run checks after it has restored a setting that an interrupted run left changed in their
-/// service. Instances that all stop together have no such check: only the plan's refusal protects them.
+/// Instances whose safety check follows an undo step of their service, which restores a setting after an interrupted
+/// run. Instances that all stop together have no such check: only the plan's refusal protects them.
 fn checked_after_restore(steps: &[Step]) -> BTreeSet<&InstanceId> {
     let mut restored_services = BTreeSet::new();
     let mut instances = BTreeSet::new();

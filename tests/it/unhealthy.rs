@@ -77,7 +77,7 @@ fn lose_copies(cluster: &SimCluster) {
     with_faults(cluster, Faults { never_safe: BTreeSet::from([rule]), ..Faults::default() });
 }
 
-/// Leaves the store as a run does that is lost during a restart.
+/// Leaves a changed setting and its undo record, like a run that is lost during a restart.
 fn leave_setting_changed(cluster: &SimCluster, platform: &Platform) {
     let member = platform.declared.values().position(|one| one.service == service_name(1)).expect("the store");
     drive::drift(cluster, platform, Drift::UndoLeft(member));

@@ -25,6 +25,8 @@ from pathlib import Path
 # The first line of a rule that is ours: it says where to change it.
 OURS = "# declared beside cluster.kdl: what is changed here is changed back\n"
 ANSWERS_WITHIN = 120
+# The copies of a shard refresh at different times. With a preference, every search goes to the same copy.
+SEARCH = "_search?ignore_unavailable=true&preference=es_cluster"
 PR_SET_PDEATHSIG = 1
 LARGEST = 1 << 20
 
@@ -65,7 +67,7 @@ class Server:
             query["aggs"] = {"names": {"terms": {"field": field, "size": 10000}}}
             for base in self.about["elasticsearch"]:
                 try:
-                    path = "/{0}_status,{0}/_search?ignore_unavailable=true".format(self.about["index"])
+                    path = "/{0}_status,{0}/{1}".format(self.about["index"], SEARCH)
                     found = json.loads(self.ask("POST", path, query, base)).get("aggregations", {})
                     return {bucket["key"] for bucket in found.get("names", {}).get("buckets", [])}
                 except OSError as error:

@@ -17,6 +17,8 @@ from pathlib import Path
 
 # The time of its start: what the process before it has run says nothing of this one.
 SINCE = Path({{ (dirs.run ~ "/since") | tojson }})
+# The copies of a shard refresh at different times. With a preference, every search goes to the same copy.
+SEARCH = "_search?ignore_unavailable=true&preference=es_cluster"
 ABSENT = ("aws_requests_auth", "boto3", "exotel", "jira", "jsonpointer", "pyzabbix", "stomp", "tencentcloud", "twilio"{{ ', "zabbix_utils"' if version_at_least(version, "2.4.0") }})
 
 
@@ -96,7 +98,7 @@ def fresh(config, index, age):
     why = "no Elasticsearch is declared"
     for host in hosts(config):
         # From version 6 on each kind of record has an index of its own.
-        url = f"{{ search_scheme }}://{host}/{index}_status,{index}/_search?ignore_unavailable=true"
+        url = f"{{ search_scheme }}://{host}/{index}_status,{index}/{SEARCH}"
         ask = urllib.request.Request(url, json.dumps(query).encode(), {"Content-Type": "application/json"})
         try:
             with {{ "opener(config).open" if search_https or search_user else "urllib.request.urlopen" }}(ask, timeout=5) as answer:

@@ -18,7 +18,7 @@ roles {
 }
 "#;
 
-fn rule(lab: &Lab, name: &str, word: &str) {
+pub fn rule(lab: &Lab, name: &str, word: &str) {
     let text = format!(
         "name: {name}\ntype: any\nindex: app-*\nfilter:\n- query:\n    query_string:\n      query: \"message:{word}\"\nalert:\n- debug\n"
     );
@@ -63,4 +63,40 @@ fn a_document_that_matches_makes_an_alert_and_a_rule_is_taken_up_without_a_resta
     lab.edit("elastalert on=\"node2\"", "elastalert on=\"node[1-2]\"");
     let refused = lab.esplan(&[]).expect(7).text();
     assert!(refused.contains("alert twice (singleton)"), "{refused}");
+}
+
+/// If one probe saw a run and the next one did not, a healthy canary would fail its soak.
+#[test]
+#[ignore = "a minute"]
+fn the_last_run_is_the_same_while_the_copies_of_the_records_differ() {
+    let two_nodes = CLUSTER.replace("elasticsearch on=\"node1\"", "elasticsearch on=\"node[1-2]\"");
+    // With the usual pause between runs, a record counts for minutes.
+    let lab = Lab::new("alert-copies", &two_nodes.replace("run-every \"2s\"; ", ""));
+    rule(&lab, "boom", "boom");
+    lab.esplan(&["lock"]).expect(0);
+    lab.esapply(&[]).expect(0);
+    let records = |method: &str, path: &str, body: Option<&str>| {
+        let path = format!("/elastalert_status_status/{path}");
+        let (status, text) = http(method, &lab.address(1), 9200, &path, body).expect("an answer");
+        assert!(status < 300, "{path}: {text}");
+        text
+    };
+    http("GET", &lab.address(1), 9200, "/_cluster/health?wait_for_status=green", None).expect("an answer");
+    records("PUT", "_settings", Some(r#"{"refresh_interval": "-1"}"#));
+    records("POST", "_refresh", None);
+    records("PUT", "_doc/latest", Some(r#"{"@timestamp": "2100-01-01T00:00:00Z"}"#));
+    // This refreshes only the copy that answers.
+    records("GET", "_doc/latest?realtime=false&refresh=true", None);
+    let is_found = || records("GET", "_search?q=_id:latest", None).contains("2100-01-01");
+    assert_ne!(is_found(), is_found(), "the copies differ, and answer in turn");
+
+    let shows_latest = || {
+        let status = lab.esplan(&["status"]).expect(0).text();
+        assert!(status.contains("rules ran at "), "{status}");
+        status.contains("2100-01-01")
+    };
+    let first = shows_latest();
+    assert_eq!(shows_latest(), first);
+    is_found();
+    assert_eq!(shows_latest(), first, "after the search of another client");
 }

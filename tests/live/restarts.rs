@@ -15,10 +15,11 @@ hosts { "node[1-2]" address="{network}.[1-2]" transport="local"; }
 roles { redis on="node1" { databases 16; }; nginx on="node2" { upstream "redis"; }; }
 "#;
 
-const FIVE: &str = r#"
+const SIX: &str = r#"
 cluster "{cluster}" { user "es_cluster"; supervisor "supervisord"; }
 versions {
     supervisord "4.3.0"; jdk "11.0.13"; zookeeper "3.4.13"; kafka "2.1.1"; elasticsearch "6.7.0"; nginx "1.22.1"; redis "6.2.14"
+    elastalert "2.2.3"
 }
 rollout { canary 1 soak="1s"; batch 1; on-failure "rollback"; }
 hosts { "node[1-3]" address="{network}.[1-3]" transport="local"; }
@@ -28,6 +29,7 @@ roles {
     elasticsearch on="node[1-3]" { heap "160m"; config { cluster.routing.allocation.disk.threshold_enabled #false; }; }
     redis on="node1" { databases 16; }
     nginx on="node2" { upstream "redis"; }
+    elastalert on="node3" { rules "rules/"; }
 }
 "#;
 
@@ -190,10 +192,11 @@ fn run_released(lab: &Lab, release: &Path, program: &str, args: &[&str]) -> Ran 
 }
 
 #[test]
-#[ignore = "builds the programs of the release, and starts eleven services"]
+#[ignore = "builds the programs of the release, and starts twelve services"]
 fn an_update_from_the_release_restarts_nothing() {
     let release = released();
-    let lab = Lab::new("updated", FIVE).with_usual_modules();
+    let lab = Lab::new("updated", SIX).with_usual_modules();
+    crate::alerts::rule(&lab, "boom", "boom");
     let modules = lab.controller.join("modules");
     let todays = modules.with_file_name("modules.of-today");
     fs::rename(&modules, &todays).expect("modules");

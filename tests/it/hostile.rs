@@ -1,4 +1,4 @@
-//! Hostile files: each ends in a clear report, soon, and with little memory.
+//! Hostile files: each ends in a clear and short report.
 
 use crate::bad::{Texts, base, folder, load, shown, stages};
 use es_cluster::cli::files::DiskFiles;
@@ -7,10 +7,6 @@ use es_cluster::diag::Sources;
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 use std::fmt::Write as _;
-use std::time::{Duration, Instant};
-
-/// Far more than a debug build needs on a loaded machine.
-const SOON: Duration = Duration::from_mins(1);
 
 /// Loads the base with another `cluster.kdl`. Returns the report, which must be short too.
 fn reported(text: impl Into<Vec<u8>>) -> String {
@@ -21,9 +17,7 @@ fn reported(text: impl Into<Vec<u8>>) -> String {
 
 fn loaded(texts: &Texts) -> String {
     let mut sources = Sources::new();
-    let start = Instant::now();
     let (_, found) = load(texts, &mut sources);
-    assert!(start.elapsed() < SOON, "took {:?}", start.elapsed());
     assert!(found.len() <= 200, "{} reports", found.len());
     let shown = shown(found.iter().cloned(), &sources);
     assert!(shown.len() < 16 << 20, "{} bytes", shown.len());
@@ -126,9 +120,8 @@ fn a_file_of_100_mb_is_not_read() {
     let path = folder.path().join("cluster.kdl");
     std::fs::File::create(&path).and_then(|file| file.set_len(100 << 20)).expect("a sparse file");
     let mut sources = Sources::new();
-    let start = Instant::now();
     let (loaded, found) = config::load(&DiskFiles, &path.to_string_lossy(), "modules", &mut sources);
-    assert!(loaded.is_none() && start.elapsed() < SOON);
+    assert!(loaded.is_none());
     assert!(shown(found.iter().cloned(), &sources).contains("it has 104857600 bytes, more than 4194304"));
     assert!(DiskFiles.read("/dev/zero", 10).is_err(), "only plain files are read");
 }

@@ -57,6 +57,8 @@ pub struct Lab {
     pub controller: PathBuf,
     /// The prefixes of the hosts are below this folder.
     pub hosts: PathBuf,
+    /// `XDG_CACHE_HOME` of the controller. Labs share it, unless they ask for their own.
+    pub cache_home: PathBuf,
     /// The cluster's name.
     pub cluster: String,
     /// `127.0.N`: hosts have the addresses `127.0.N.1` and so on.
@@ -87,6 +89,10 @@ fn claim_network() -> (String, TcpListener) {
     panic!("no free loopback network");
 }
 
+fn shared_cache_home() -> PathBuf {
+    Path::new(env!("CARGO_TARGET_TMPDIR")).join("cache")
+}
+
 impl Lab {
     /// A new lab, whose cluster file is `text` with `{network}` and `{cluster}` filled in.
     pub fn new(name: &str, text: &str) -> Self {
@@ -95,7 +101,8 @@ impl Lab {
         let hosts = Path::new("/var/tmp/es_cluster").join(&cluster);
         let controller = std::env::temp_dir().join(&cluster).join("controller");
         let (network, claim) = claim_network();
-        Self { controller, hosts, network, cluster, machines: None, _claim: Some(claim) }.begin(text)
+        let cache_home = shared_cache_home();
+        Self { controller, hosts, cache_home, network, cluster, machines: None, _claim: Some(claim) }.begin(text)
     }
 
     /// The same on separate machines: in the file, hosts that are reached over SSH take the place of the sandbox hosts.
@@ -107,7 +114,8 @@ impl Lab {
         assert!(text.contains(cluster_node), "{text}");
         let reached = format!("{cluster_node}\n    {}\n   ", machines.ssh_node());
         let text = text.replace(" transport=\"local\"", "").replace(cluster_node, &reached);
-        Self { controller, hosts, network, cluster, machines: Some(machines), _claim: None }.begin(&text)
+        let cache_home = shared_cache_home();
+        Self { controller, hosts, cache_home, network, cluster, machines: Some(machines), _claim: None }.begin(&text)
     }
 
     fn begin(self, text: &str) -> Self {
@@ -162,9 +170,16 @@ impl Lab {
         self.controller = next;
     }
 
-    /// The controller's cache, shared by all labs.
-    pub fn cache() -> PathBuf {
-        Path::new(env!("CARGO_TARGET_TMPDIR")).join("cache/es_cluster")
+    /// Begins with an empty cache that no other lab uses, for a test that damages it.
+    #[must_use]
+    pub fn with_own_cache(mut self) -> Self {
+        self.cache_home = self.controller.with_file_name("cache");
+        self
+    }
+
+    /// The controller's cache.
+    pub fn cache(&self) -> PathBuf {
+        self.cache_home.join("es_cluster")
     }
 
     /// The cached bundle of locked software, such as `kafka-2.1.1`. The cache may have others of the same name.
@@ -173,20 +188,18 @@ impl Lab {
         let start = format!("bundle \"{name}\" sha256=\"");
         let digest = lock.lines().find_map(|line| line.trim().strip_prefix(&start)?.split('"').next());
         let digest = digest.unwrap_or_else(|| panic!("{name} is not in the lock"));
-        Self::cache().join(format!("bundle/{digest}-{name}.tar"))
+        self.cache().join(format!("bundle/{digest}-{name}.tar"))
     }
 
-    /// A command for one of our programs, in the controller's folder, with a cache that all labs share.
+    /// A command for one of our programs, in the controller's folder.
     pub fn command(&self, program: &str, args: &[&str]) -> Command {
         let path = match program {
             "esplan" => env!("CARGO_BIN_EXE_esplan"),
             "esapply" => env!("CARGO_BIN_EXE_esapply"),
             other => panic!("no program {other}"),
         };
-        let cache = Self::cache();
-        let cache = cache.parent().expect("a folder");
         let mut command = Command::new(path);
-        command.args(args).current_dir(&self.controller).env("XDG_CACHE_HOME", cache).env("NO_COLOR", "1");
+        command.args(args).current_dir(&self.controller).env("XDG_CACHE_HOME", &self.cache_home).env("NO_COLOR", "1");
         command.stdin(Stdio::null());
         command
     }

@@ -113,7 +113,7 @@ impl<'a> Runner<'a> {
             let output = Command::new("bash")
                 .args(["--noprofile", "--norc", "-eo", "pipefail", "-c", &script.text])
                 .current_dir(&self.lab.controller)
-                .env("XDG_CACHE_HOME", Lab::cache().parent().expect("a folder"))
+                .env("XDG_CACHE_HOME", &self.lab.cache_home)
                 .env("PATH", path)
                 .envs(self.env.iter().map(|(key, value)| (*key, value)))
                 .stdin(Stdio::null())

@@ -181,7 +181,7 @@ fn run_released(lab: &Lab, release: &Path, program: &str, args: &[&str]) -> Ran 
     let begin = Instant::now();
     let mut command = Command::new(release.join("target/debug").join(program));
     command.args(args).current_dir(&lab.controller).env("NO_COLOR", "1").stdin(Stdio::null());
-    let output = command.env("XDG_CACHE_HOME", Lab::cache().parent().expect("a folder")).output().expect("it runs");
+    let output = command.env("XDG_CACHE_HOME", &lab.cache_home).output().expect("it runs");
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
     Ran {
         code: output.status.code().unwrap_or(-1),

@@ -7,7 +7,7 @@ use crate::{canary, lost, platform, upgrade};
 #[test]
 fn a_canary_over_ssh() {
     let machines = Machines::up(3, "ops", false);
-    canary::every_failure(&canary::converged(Lab::over_ssh("canary-ssh", canary::CLUSTER, machines)));
+    canary::every_failure(Lab::over_ssh("canary-ssh", canary::CLUSTER, machines));
 }
 
 #[test]

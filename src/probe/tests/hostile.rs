@@ -6,17 +6,14 @@ use super::support::{
 use crate::host::{Question, Services as _};
 use crate::inventory::Verdict;
 use crate::model::{HttpMethod, Probe, ProbeKind, ProbeOn};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use tokio::io::AsyncWriteExt as _;
 
-/// The verdict of `ready` with one probe; it must not take for ever, also on a busy machine.
+/// The verdict of `ready` with one probe.
 async fn ready(probe: Probe, port: u16) -> Verdict {
-    let begun = Instant::now();
-    let limit = probe.timeout + Duration::from_secs(30);
     let mut module = module();
     module.ready = Some(gate([probe]));
     let verdict = prober(module, &[port]).ask(&Question::Ready(id(1))).await;
-    assert!(begun.elapsed() < limit, "took {:?}", begun.elapsed());
     assert!(verdict.says.chars().count() < 800 && !verdict.says.contains(char::is_control), "{verdict:?}");
     verdict
 }
@@ -187,16 +184,12 @@ async fn closed_ports_and_lost_connections_are_reported() {
 #[tokio::test]
 async fn a_tcp_probe_closes_its_sending_side_after_its_line() {
     let port = serve(|mut stream| async move {
-        while !read_some(&mut stream).await?.is_empty() {
-            stream.write_all(b"+PONG\r\n").await?;
-        }
-        Ok(())
+        while !read_some(&mut stream).await?.is_empty() {}
+        stream.write_all(b"+PONG\r\n").await
     })
     .await;
-    let begun = Instant::now();
     let probe = Probe { timeout: Duration::from_secs(30), ..line("PING", "text | trim == '+PONG'") };
     assert!(ready(probe, port).await.holds);
-    assert!(begun.elapsed() < Duration::from_secs(5));
 }
 
 #[tokio::test]

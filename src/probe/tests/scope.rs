@@ -10,7 +10,7 @@ use crate::model::{HttpMethod, Module, Probe, ProbeKind, ProbeOn, SafetyRule};
 use crate::plan::GateKind;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 fn healthy(probes: impl Into<Vec<Probe>>) -> Module {
     Module { healthy: Some(gate(probes)), ..module() }
@@ -66,10 +66,9 @@ async fn a_silent_member_does_not_hold_up_the_answer_of_another() {
     })
     .await;
     let ports = [silent, http("200 OK", "2").await];
-    let begun = Instant::now();
-    let slow = Probe { timeout: Duration::from_secs(30), ..on(ProbeOn::Any, get("body == 2")) };
-    assert!(ask(healthy([slow]), &ports, &[1, 2]).await.holds);
-    assert!(begun.elapsed() < Duration::from_secs(10));
+    let slow = Probe { timeout: Duration::from_hours(24), ..on(ProbeOn::Any, get("body == 2")) };
+    let verdict = tokio::time::timeout(Duration::from_mins(5), ask(healthy([slow]), &ports, &[1, 2])).await;
+    assert!(verdict.expect("it does not hang").holds);
 }
 
 #[tokio::test]

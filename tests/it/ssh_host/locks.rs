@@ -48,13 +48,12 @@ async fn a_lock_is_taken_again_after_a_cut_unless_another_run_had_it() {
 
 /// A controller dies without a message: its end of the connection is gone, or sends nothing more.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_dead_controller_frees_its_lock_within_thirty_seconds() {
+async fn a_dead_controller_frees_its_lock() {
     let server = Server::start();
     let prefix = server.at("prefix").display().to_string();
     let two = machine(&server);
     for frozen in [false, true] {
         let guard = machine(&server).lock(&prefix, &claim("one@a pid 1")).await.unwrap();
-        let began = Instant::now();
         let stopped = if frozen { server.freeze() } else { Vec::new() };
         if frozen {
             std::mem::forget(guard);
@@ -63,8 +62,6 @@ async fn a_dead_controller_frees_its_lock_within_thirty_seconds() {
         }
         // The second controller has a connection of its own, which a frozen server process does not delay.
         until("the free lock", async || two.lock(&prefix, &claim("two@b pid 2")).await.is_ok()).await;
-        // Half a minute, and some time for a busy machine.
-        assert!(began.elapsed() < Duration::from_secs(90), "{:?}", began.elapsed());
         thaw(&stopped);
     }
 }

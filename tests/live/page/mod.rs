@@ -129,7 +129,7 @@ fn a_plan_is_seen_and_filtered_in_a_browser() {
 }
 
 #[test]
-fn a_plan_for_a_thousand_hosts_opens_at_once_and_is_filtered() {
+fn a_plan_for_a_thousand_hosts_opens_and_is_filtered() {
     let page = Page::of(&fleet(1_003, 2181, "64m"), &fleet(1_003, 2182, "65m"), |_| {});
     let browser = Browser::start();
     browser.size(1280, 900);

@@ -104,6 +104,16 @@ impl Run<'_> {
         // A removed instance may lead until it is stopped.
         let removed = self.platform.removed_of(service).map(|instance| &instance.id);
         let members: Vec<&InstanceId> = declared.iter().chain(removed).collect();
+        self.leaders_among(step, service, &members).await
+    }
+
+    /// Waits until one of these members leads.
+    pub(crate) async fn leaders_among(
+        &self,
+        step: &Step,
+        service: &ServiceName,
+        members: &[&InstanceId],
+    ) -> Result<BTreeSet<InstanceId>, StepError> {
         let leaders = Mutex::new(BTreeSet::new());
         let look = || async {
             let services = self.connections.services();

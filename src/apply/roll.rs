@@ -11,7 +11,7 @@ use crate::desired::Instance;
 use crate::host::{HookTime, Op};
 use crate::inventory::HoldKind;
 use crate::model::{Gate, ServiceName};
-use crate::plan::{Action, GateKind, Roll, Step, Wave};
+use crate::plan::{Action, GateKind, Refusal, Roll, Step, Wave};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -97,6 +97,9 @@ impl InstanceRoll<'_> {
             }
             disturbed |= commits(action);
             self.do_action(action, disturbed).await?;
+            if action.is_stop() && self.hands_over() {
+                self.await_successor().await;
+            }
             if matches!(action, Action::Soak { .. }) && self.run.is_halting() {
                 soaked = false; // the interruption may have cut it short
             }
@@ -213,6 +216,17 @@ impl InstanceRoll<'_> {
         self.step.wave == Some(Wave::Repair)
             && action.is_stop()
             && !self.has(|action| matches!(action, Action::CheckSafe))
+    }
+
+    /// Keeps a stopped leader down until the other members have elected one of them: it could win again otherwise.
+    async fn await_successor(&self) {
+        // With these waivers the others may be too few for an election.
+        if self.run.waived(Refusal::QUORUM) || self.run.waived(Refusal::QUORUM_OUTAGE) {
+            return;
+        }
+        let others: Vec<_> = self.roll.members.iter().collect();
+        // Without a successor the service needs this instance, so it is started either way. Its gates judge the result.
+        let _ = self.run.leaders_among(self.step, &self.roll.service, &others).await;
     }
 
     async fn leads(&self) -> Result<bool, Halt> {

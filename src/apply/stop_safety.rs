@@ -38,6 +38,11 @@ impl InstanceRoll<'_> {
     async fn safety(&self) -> Verdict {
         let (holds, says) = match self.may_stop().await {
             Ok(why) => (true, why.to_owned()),
+            // A repair with the declared list would not help: its members do not follow this leader.
+            Err(why) if self.hands_over() => {
+                let id = &self.instance.id;
+                (false, format!("{why}; to repair other members first, declare {id} again and run `esapply`"))
+            }
             Err(why) => (false, why),
         };
         Verdict { holds, unknown: false, says }
@@ -148,7 +153,7 @@ impl InstanceRoll<'_> {
     }
 
     /// Whether the instance is stopped only because it leads.
-    fn hands_over(&self) -> bool {
+    pub(crate) fn hands_over(&self) -> bool {
         matches!(self.roll.actions.first(), Some(Action::IfLeads))
     }
 

@@ -87,12 +87,17 @@ fn judge_majority(
     violations: &mut Vec<Violation>,
 ) {
     let voters = reading.platform.declared.values().filter(|other| other.service == removed.service && other.votes);
+    let has_data = |other: &Instance| reading.instance(&other.id).is_some_and(|seen| seen.has_data);
+    // Whether a hand-over stops anything is decided and checked during the run, so members may be repaired after it.
+    let is_checked_hand_over =
+        step.kind.rolls().iter().all(|roll| matches!(roll.actions[..], [Action::IfLeads, Action::CheckSafe, ..]));
     let is_up = |other: &Instance| {
+        let may_start_later = is_checked_hand_over && has_data(other);
         let mut starts = reading.index.starts.get(&other.id).into_iter().flatten();
-        reading.runs(&other.id) || starts.any(|start| reading.order.is_before(*start, number))
+        reading.runs(&other.id) || starts.any(|start| may_start_later || reading.order.is_before(*start, number))
     };
     // An instance that never ran does not count as a member yet.
-    let members = voters.filter(|other| is_up(other) || reading.instance(&other.id).is_some_and(|seen| seen.has_data));
+    let members = voters.filter(|other| is_up(other) || has_data(other));
     let (up, others) = members.fold((0, 0), |(up, others), other| (up + usize::from(is_up(other)), others + 1));
     let is_refused = reading.is_refused(Refusal::QUORUM) || reading.is_refused(Refusal::QUORUM_OUTAGE);
     if others > 0 && up * 2 <= others + 1 && !is_refused {

@@ -26,6 +26,7 @@ mod known;
 mod majority;
 mod member_lists;
 mod members;
+mod membership;
 mod notes;
 mod parts;
 mod planner;

@@ -3,11 +3,10 @@
 //!
 //! Removals come last, in the order of stops: by then the clients of the instance have a configuration without it.
 
-use super::facts::Facts;
 use super::known::Known;
 use super::majority::LoweredMajority;
 use super::removed::{self, RemovedInstance};
-use super::roll::{RollOptions, prepare_stop, start_process, stop_process};
+use super::roll::stop_process;
 use super::safety::Safety;
 use super::sequence::{Sequence, StepDraft};
 use super::{Action, GateKind, Members, Note, PlanInput, Reason, Refusal, Roll, StepKind, Wave};
@@ -23,7 +22,6 @@ pub(super) fn judge(known: &Known<'_>, safety: &mut Safety) {
     }
     for service in input.platform.services.values() {
         let removed = removed::selected(input, service);
-        judge_membership(known, service, &removed, safety);
         let upgraded = known.of_service(service).find(|facts| facts.upgrade.is_some());
         if let (Some(first), Some(upgraded)) = (removed.first(), upgraded) {
             let message = format!("{} would be removed while {} changes its version", first.id(), upgraded.id());
@@ -78,61 +76,6 @@ fn can_take_over(input: &PlanInput<'_>, removed: &Instance) -> bool {
     let service = input.platform.services.get(&removed.service);
     let mut ids = service.into_iter().flat_map(|service| &service.instances);
     ids.any(|id| input.platform.declared.get(id).is_some_and(|other| removed::drain(other).is_some()))
-}
-
-/// Refuses to change more than one voter of a service whose members are listed in files: two halves with different
-/// lists could each count as the majority.
-fn judge_membership(known: &Known<'_>, service: &DesiredService, removed: &[RemovedInstance<'_>], safety: &mut Safety) {
-    if !service.module.by_file || known.of_service(service).all(|facts| facts.running().is_none()) {
-        return;
-    }
-    let joining = known.of_service(service).filter(|facts| {
-        let is_new = facts.is_down() && facts.observed.is_none_or(|observed| !observed.has_data);
-        facts.declared.votes && is_new && known.selects(facts)
-    });
-    let leaving = removed.iter().filter(|removed| removed.instance.votes && removed.runs());
-    // Without members there is no quorum yet that could split.
-    let is_member =
-        |facts: &Facts<'_>| facts.declared.votes && facts.observed.is_some_and(|observed| observed.has_data);
-    let joining = joining.filter(|_| known.of_service(service).any(is_member));
-    let joining: Vec<String> = joining.map(|facts| facts.id().to_string()).collect();
-    let leaving: Vec<String> = leaving.map(|removed| removed.id().to_string()).collect();
-    for (ids, verb) in [(joining, "join"), (leaving, "leave")] {
-        if let [first, _, ..] = ids.as_slice() {
-            let (ids, name) = (ids.join(", "), &service.name);
-            let message =
-                format!("{ids} would {verb} {name} at the same time; its members can only change one at a time");
-            let help = format!("declare and apply the change of {first} alone, then the next one");
-            safety.refuse(Refusal::MEMBERSHIP, message, &help);
-        }
-    }
-}
-
-/// Restarts a removed voter if it is the leader, before the other members get a list without it: they would not follow
-/// it then.
-pub(super) fn hand_over_leadership(
-    input: &PlanInput<'_>,
-    service: &DesiredService,
-    up: &BTreeSet<InstanceId>,
-    sequence: &mut Sequence,
-    safety: &mut Safety,
-) {
-    let module = &service.module;
-    if !removed::removes_instances(input) || !module.by_file || module.rolling.last.is_empty() || up.len() < 2 {
-        return;
-    }
-    let removed = removed::selected(input, service);
-    for removed in removed.iter().filter(|removed| removed.instance.votes && removed.is_up()) {
-        judge_quorum(input, service, removed, up, safety);
-        let mut actions = vec![Action::IfLeads];
-        prepare_stop(module, &mut actions);
-        actions.push(stop_process(removed.instance, removed.running()));
-        start_process(module, RollOptions::default(), &mut actions);
-        let (instance, members) = (removed.id().clone(), Members::of(up.iter().cloned()));
-        let roll = Roll { instance, service: service.name.clone(), actions, members, rollback: None };
-        let draft = StepDraft::new(format!("hand over {}", removed.id()), StepKind::Roll(roll), vec![Reason::Leads]);
-        sequence.group(vec![draft.in_wave(Wave::Leave)]);
-    }
 }
 
 /// Plans the removals of all services.
@@ -198,7 +141,7 @@ impl Removals<'_, '_> {
 }
 
 /// Refuses a removal after which the voters that stay have no majority of all voters, the removed one among them.
-fn judge_quorum(
+pub(super) fn judge_quorum(
     input: &PlanInput<'_>,
     service: &DesiredService,
     removed: &RemovedInstance<'_>,

@@ -43,7 +43,7 @@ impl<'a> RemovedInstance<'a> {
 }
 
 /// The removed instances of a service that were observed.
-fn of_service<'a>(input: &PlanInput<'a>, service: &'a ServiceName) -> Vec<RemovedInstance<'a>> {
+pub(super) fn of_service<'a>(input: &PlanInput<'a>, service: &'a ServiceName) -> Vec<RemovedInstance<'a>> {
     input.platform.removed_of(service).filter_map(|instance| RemovedInstance::of(input, instance)).collect()
 }
 

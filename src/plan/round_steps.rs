@@ -2,12 +2,12 @@
 
 use super::facts::{Facts, InstanceState};
 use super::known::Known;
-use super::removal::{self, Removals};
+use super::removal::Removals;
 use super::safety::Safety;
 use super::sequence::Sequence;
 use super::service::{Service, ServiceProgress};
 use super::waves::Pass;
-use super::{Note, Refusal, majority, recreate, settings};
+use super::{Note, Refusal, majority, membership, recreate, settings};
 use crate::desired::DesiredService;
 use crate::graph::{self, Stages, TierOrder};
 use crate::model::{CanaryScope, HostName, InstanceId, ServiceName};
@@ -212,8 +212,7 @@ fn start(service: &mut Service<'_, '_>) -> bool {
         service.check_phase(upgrade);
     }
     if known.continued.is_none() && service.has_work() {
-        let (declared, up) = (service.declared, &service.up);
-        removal::hand_over_leadership(&known.input, declared, up, service.sequence, service.safety);
+        membership::hand_over_leadership(service);
     }
     service.start()
 }

@@ -6,6 +6,7 @@ mod behaviour;
 mod destroy;
 mod disks;
 mod effect;
+mod election;
 mod faults;
 mod generations;
 mod host;

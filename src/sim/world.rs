@@ -1,12 +1,13 @@
 //! The state of the simulated platform, and the rules by which its services behave.
 
 use super::behaviour::Behaviour;
+use super::election::Leader;
 use super::faults::{FaultTime, Faults, GenerationFault};
 use super::machine::{Generation, SimMachine, SimProcess};
 use super::trace::{Effect, Traced};
 use crate::desired::Platform;
 use crate::inventory::version_of;
-use crate::model::{HostName, InstanceId, Module, Name, ServiceName, Version};
+use crate::model::{Digest, HostName, InstanceId, Module, Name, ServiceName, Version};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -28,8 +29,8 @@ pub(crate) struct SimWorld {
     pub(super) excluded: BTreeMap<InstanceId, Instant>,
     /// Instances that were empty when they were stopped.
     pub(super) emptied: BTreeSet<InstanceId>,
-    leaders: BTreeMap<ServiceName, Leader>,
-    seed: u64,
+    pub(super) leaders: BTreeMap<ServiceName, Leader>,
+    pub(super) seed: u64,
     next_pid: u32,
     next_lock: u64,
     began: Instant,
@@ -44,18 +45,12 @@ pub(crate) struct SimMember {
     pub(crate) votes: bool,
     /// Whether the files of the other members name it.
     pub(crate) declared: bool,
+    /// The generations of the last platform that declared it: their lists of members name it.
+    pub(super) listed_in: Arc<BTreeSet<Digest>>,
     /// Whether its versions can be mixed only with a pin.
     pub(crate) phased: bool,
     /// Its module, and the version that is declared.
     pub(crate) software: (Arc<Module>, Version),
-}
-
-/// The leader of a service.
-#[derive(Debug, Clone)]
-struct Leader {
-    instance: Option<InstanceId>,
-    /// There is no leader before this moment.
-    after: Instant,
 }
 
 impl SimWorld {
@@ -86,10 +81,12 @@ impl SimWorld {
         for (name, host) in &platform.hosts {
             self.hosts.entry(name.clone()).or_default().prefix.clone_from(&host.prefix);
         }
+        let generations = Arc::new(platform.declared.values().map(|instance| instance.content_generation).collect());
         let member = |instance: &crate::desired::Instance| SimMember {
             service: instance.service.clone(),
             votes: instance.votes,
             declared: true,
+            listed_in: Arc::clone(&generations),
             phased: instance.module.phases.is_some(),
             software: (Arc::clone(&instance.module), instance.version.clone()),
         };
@@ -314,52 +311,6 @@ impl SimWorld {
             }
         }
         Ok(())
-    }
-
-    /// The leader of each service now. A lost leader is replaced, after an election, by one that the seed chooses.
-    pub(crate) fn leaders(&mut self) -> BTreeSet<InstanceId> {
-        let ready = self.ready();
-        self.leaders_among(&ready)
-    }
-
-    fn leaders_among(&mut self, ready: &BTreeSet<InstanceId>) -> BTreeSet<InstanceId> {
-        let now = Instant::now();
-        let services: BTreeSet<ServiceName> = self.members.values().map(|member| member.service.clone()).collect();
-        for service in services {
-            let voting = self.members.values().any(|member| member.service == service && member.votes);
-            let electable: Vec<&InstanceId> = ready
-                .iter()
-                .filter(|id| {
-                    self.members.get(*id).is_some_and(|member| member.service == service && (member.votes || !voting))
-                })
-                .collect();
-            let election = self.behaviour.election;
-            let leader = self.leaders.entry(service).or_insert(Leader { instance: None, after: now });
-            if leader.instance.as_ref().is_some_and(|leader| !electable.contains(&leader)) {
-                *leader = Leader { instance: None, after: now + election };
-            }
-            if leader.instance.is_none() && now >= leader.after && !electable.is_empty() {
-                self.seed = self.seed.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-                let index = usize::try_from(self.seed >> 33).unwrap_or(0) % electable.len();
-                leader.instance = electable.get(index).map(|id| (*id).clone());
-            }
-        }
-        if self.faults.leaderless {
-            return BTreeSet::new();
-        }
-        self.leaders.values().filter_map(|leader| leader.instance.clone()).collect()
-    }
-
-    /// A member stops: leadership may move to another one.
-    pub(crate) fn disturb_leadership(&mut self, stopping: &InstanceId) {
-        if !self.behaviour.leaders_move {
-            return;
-        }
-        let Some(service) = self.members.get(stopping).map(|member| member.service.clone()) else { return };
-        let now = Instant::now();
-        if self.seed >> 60 < 8 {
-            self.leaders.insert(service, Leader { instance: None, after: now });
-        }
     }
 
     /// Adds an effect to the trace, just before it happens.

@@ -19,7 +19,7 @@ use std::collections::BTreeSet;
 
 /// The spec without one host of a role, or with another host in its place. With `rolls` the other members get another
 /// configuration too, as from a list of members.
-fn moved(spec: &Spec, (service, role, host): (usize, usize, usize), to: Option<u8>, rolls: bool) -> Spec {
+pub(crate) fn moved(spec: &Spec, (service, role, host): (usize, usize, usize), to: Option<u8>, rolls: bool) -> Spec {
     let mut spec = spec.clone();
     let count = spec.services.len();
     let service = &mut spec.services[service % count];
@@ -33,7 +33,7 @@ fn moved(spec: &Spec, (service, role, host): (usize, usize, usize), to: Option<u
 }
 
 /// Declares a changed file. All hosts stay declared, also those without a role.
-fn redeclare(cluster: &SimCluster, spec: &Spec, before: &Platform) -> Platform {
+pub(crate) fn redeclare(cluster: &SimCluster, spec: &Spec, before: &Platform) -> Platform {
     let mut platform = declare(spec);
     for (name, host) in &before.hosts {
         let idle = || {
@@ -50,7 +50,7 @@ fn redeclare(cluster: &SimCluster, spec: &Spec, before: &Platform) -> Platform {
 }
 
 /// Observes the hosts, and adds the removed instances to the platform.
-async fn look(cluster: &SimCluster, platform: &mut Platform) -> Inventory {
+pub(crate) async fn look(cluster: &SimCluster, platform: &mut Platform) -> Inventory {
     let inventory = observe(cluster, platform).await;
     let known = declare(&example());
     let find = |name: &es_cluster::model::ModuleName| {
@@ -60,7 +60,7 @@ async fn look(cluster: &SimCluster, platform: &mut Platform) -> Inventory {
     observe(cluster, platform).await
 }
 
-async fn run(cluster: &SimCluster, platform: &mut Platform) -> Option<Applied> {
+pub(crate) async fn run(cluster: &SimCluster, platform: &mut Platform) -> Option<Applied> {
     let inventory = look(cluster, platform).await;
     let (plan, _) = plan_of(platform, &inventory);
     if !plan.applyable() {
@@ -70,10 +70,17 @@ async fn run(cluster: &SimCluster, platform: &mut Platform) -> Option<Applied> {
 }
 
 /// The names of the refusals.
-async fn refused(cluster: &SimCluster, platform: &mut Platform) -> Vec<String> {
+pub(crate) async fn refused(cluster: &SimCluster, platform: &mut Platform) -> Vec<String> {
     let inventory = look(cluster, platform).await;
     let (plan, _) = plan_of(platform, &inventory);
     plan.standing_refusals().map(|refusal| refusal.name.to_string()).collect()
+}
+
+/// Whether the next run would halt because it is not safe to stop a removed leader.
+async fn would_halt_at_hand_over(cluster: &SimCluster, platform: &Platform) -> bool {
+    let Some(applied) = run(&cluster.fork(), &mut platform.clone()).await else { return false };
+    let RunEnd::Failed { bundle, .. } = applied.end() else { return false };
+    bundle.step.0.starts_with("hand over") && bundle.action.as_deref() == Some("check safe")
 }
 
 fn gone(applied: &Applied) -> Vec<(&InstanceId, bool)> {
@@ -151,9 +158,12 @@ proptest! {
             with_faults(&cluster, Faults::default());
             for _ in 0..3 {
                 drive::settle(&cluster).await;
-                if refused(&cluster, &mut platform).await == [Refusal::UNDRAINED] {
-                    // One of two voters was down when the run was lost, so the removed one does not serve. The help of the
-                    // refusal names the way out: declare it again.
+                // One of two voters was down when the run was lost, so the removed one does not serve.
+                let is_undrained = refused(&cluster, &mut platform).await == [Refusal::UNDRAINED];
+                // The voters of another role still list the removed one, and may have elected it while a member was down.
+                let has_two_roles = spec.services[removed.0 % spec.services.len()].roles.len() > 1;
+                if is_undrained || has_two_roles && would_halt_at_hand_over(&cluster, &platform).await {
+                    // Both messages name the way out: declare it again.
                     let mut again = redeclare(&cluster, &spec, &before);
                     let applied = run(&cluster, &mut again).await.expect("it is declared again");
                     applied.assert_done();
@@ -169,38 +179,6 @@ proptest! {
             drive::settle(&cluster).await;
             look(&cluster, &mut platform).await;
             assert_eq!(running_and_kept(&uninterrupted), running_and_kept(&cluster));
-        });
-    }
-}
-
-/// A member of an ensemble moves to another host, and the run is lost before any of its operations. The next run finishes
-/// the move, whichever member leads by then.
-#[test]
-fn a_member_move_is_finished_after_a_crash_at_any_operation() {
-    let mut spec = example();
-    spec.services.truncate(1);
-    // With this seed a member leads, hands over, and leads again when the run is lost before the first start of its
-    // successor.
-    for host in 0..3 {
-        paused(async {
-            let (cluster, before) = converged(&spec, Behaviour::default(), 6).await;
-            drive::settle(&cluster).await;
-            let mut platform = redeclare(&cluster, &moved(&spec, (0, 0, host), Some(4), false), &before);
-            let uninterrupted = cluster.fork();
-            run(&uninterrupted, &mut platform).await.expect("it can be applied");
-            for at in 0..uninterrupted.operations() {
-                let cluster = cluster.fork();
-                let mut platform = platform.clone();
-                with_faults(
-                    &cluster,
-                    Faults { crash: Some(Crash { at, when: FaultTime::Before }), ..Faults::default() },
-                );
-                run(&cluster, &mut platform).await;
-                with_faults(&cluster, Faults::default());
-                drive::settle(&cluster).await;
-                let applied = run(&cluster, &mut platform).await.expect("it can be applied");
-                assert_eq!(*applied.end(), RunEnd::Done, "lost at {at}: {}", applied.report());
-            }
         });
     }
 }

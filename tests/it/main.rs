@@ -44,6 +44,7 @@ mod layout;
 mod leaving;
 mod local_host;
 mod locked;
+mod membership;
 mod modules;
 #[cfg(feature = "mutants")]
 mod mutants;

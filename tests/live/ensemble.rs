@@ -1,6 +1,7 @@
-//! Real ZooKeeper in versions that differ: in how they write their logs, and in the data that they start with.
+//! Real ZooKeeper: versions that differ in their logs and in the data that they start with, and changes of its members.
 
 use crate::lab::{Lab, until};
+use crate::look::zookeeper_mode;
 use crate::reference::java;
 use std::fs;
 use std::path::PathBuf;
@@ -93,4 +94,55 @@ fn every_version_writes_a_log_and_is_quiet_on_its_output() {
         let console = fs::read_to_string(folder.join("console.log")).expect("its output");
         assert!(!console.contains("INFO") && !console.contains("DEBUG"), "{version}: {console}");
     }
+}
+
+/// An ensemble on `members` of four hosts, whose first member is down and not held.
+fn with_first_member_down(name: &str, members: &str) -> Lab {
+    let text = OLD_ENSEMBLE.replace("3.4.13", "3.6.3").replace("[1-3]", "[1-4]");
+    let lab = Lab::new(name, &text.replace("on=\"node[1-4]\"", members));
+    lab.esplan(&["lock"]).expect(0);
+    lab.esapply(&[]).expect(0);
+    lab.run("esapply", &["stop", "zookeeper@node1", "--yes"]).expect(0);
+    lab.run("esapply", &["release", "zookeeper@node1", "--yes"]).expect(0);
+    lab
+}
+
+fn hosts_in_mode(lab: &Lab, mode: &str) -> Vec<u8> {
+    (1..=4).filter(|host| zookeeper_mode(&lab.address(*host)).as_deref() == Some(mode)).collect()
+}
+
+#[track_caller]
+fn assert_one_ensemble_of_three(lab: &Lab) {
+    assert_eq!((hosts_in_mode(lab, "leader").len(), hosts_in_mode(lab, "follower").len()), (1, 2));
+    lab.esplan(&["--detailed-exitcode"]).expect(0);
+}
+
+/// Without the refusal, node1 and node4 elect a second leader.
+#[test]
+#[ignore = "a repair and a rollout"]
+fn a_member_moves_only_after_the_stopped_one_is_repaired() {
+    let (old_members, new_members) = ("on=\"node[1-3]\"", "on=\"node[1-2] node4\"");
+    let lab = with_first_member_down("split", old_members);
+    lab.edit(old_members, new_members);
+    let refusal = lab.esapply(&[]).expect(7).text();
+    assert!(refusal.contains("a second leader") && refusal.contains("declare the previous members"), "{refusal}");
+    lab.run("esapply", &["start", "zookeeper", "--yes"]).expect(7);
+
+    lab.edit(new_members, old_members);
+    lab.esapply(&[]).expect(0);
+    lab.edit(old_members, new_members);
+    lab.esapply(&[]).expect(0);
+    assert_one_ensemble_of_three(&lab);
+}
+
+#[test]
+#[ignore = "a rollout"]
+fn a_follower_is_removed_by_the_run_that_starts_a_stopped_member() {
+    let members = "on=\"node1 node2 node3 node4\"";
+    let lab = with_first_member_down("shrink", members);
+    let follower = hosts_in_mode(&lab, "follower")[0];
+    lab.edit(members, &members.replace(&format!(" node{follower}"), ""));
+    lab.esapply(&[]).expect(0);
+    assert_eq!(zookeeper_mode(&lab.address(follower)), None);
+    assert_one_ensemble_of_three(&lab);
 }

@@ -160,9 +160,10 @@ proptest! {
                 drive::settle(&cluster).await;
                 // One of two voters was down when the run was lost, so the removed one does not serve.
                 let is_undrained = refused(&cluster, &mut platform).await == [Refusal::UNDRAINED];
-                // The voters of another role still list the removed one, and may have elected it while a member was down.
+                // When the leader does not restart last, voters with the old list may elect the removed one in its place.
                 let has_two_roles = spec.services[removed.0 % spec.services.len()].roles.len() > 1;
-                if is_undrained || has_two_roles && would_halt_at_hand_over(&cluster, &platform).await {
+                let may_lead_again = has_two_roles || spec.scope_host;
+                if is_undrained || may_lead_again && would_halt_at_hand_over(&cluster, &platform).await {
                     // Both messages name the way out: declare it again.
                     let mut again = redeclare(&cluster, &spec, &before);
                     let applied = run(&cluster, &mut again).await.expect("it is declared again");

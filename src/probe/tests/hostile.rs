@@ -182,10 +182,12 @@ async fn closed_ports_and_lost_connections_are_reported() {
 }
 
 #[tokio::test]
-async fn a_tcp_probe_closes_its_sending_side_after_its_line() {
+async fn a_tcp_probe_closes_its_sending_side_when_the_answer_pauses() {
     let port = serve(|mut stream| async move {
+        stream.write_all(b"+PO").await?;
+        // The rest of the answer comes only when the probe has closed its side.
         while !read_some(&mut stream).await?.is_empty() {}
-        stream.write_all(b"+PONG\r\n").await
+        stream.write_all(b"NG\r\n").await
     })
     .await;
     let probe = Probe { timeout: Duration::from_secs(30), ..line("PING", "text | trim == '+PONG'") };

@@ -1,17 +1,9 @@
 //! Which member leads a simulated service.
 
-use super::world::SimWorld;
+use super::world::{Leader, SimWorld};
 use crate::model::{InstanceId, ServiceName};
 use std::collections::BTreeSet;
 use tokio::time::Instant;
-
-/// The leader of a service.
-#[derive(Debug, Clone)]
-pub(super) struct Leader {
-    instance: Option<InstanceId>,
-    /// There is no leader before this moment.
-    after: Instant,
-}
 
 impl SimWorld {
     /// The leader of each service now. A lost leader is replaced, after an election, by one that the seed chooses.

@@ -1,7 +1,6 @@
 //! The state of the simulated platform, and the rules by which its services behave.
 
 use super::behaviour::Behaviour;
-use super::election::Leader;
 use super::faults::{FaultTime, Faults, GenerationFault};
 use super::machine::{Generation, SimMachine, SimProcess};
 use super::trace::{Effect, Traced};
@@ -51,6 +50,14 @@ pub(crate) struct SimMember {
     pub(crate) phased: bool,
     /// Its module, and the version that is declared.
     pub(crate) software: (Arc<Module>, Version),
+}
+
+/// The leader of a service.
+#[derive(Debug, Clone)]
+pub(super) struct Leader {
+    pub(super) instance: Option<InstanceId>,
+    /// There is no leader before this moment.
+    pub(super) after: Instant,
 }
 
 impl SimWorld {

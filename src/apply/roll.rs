@@ -161,9 +161,9 @@ impl InstanceRoll<'_> {
 
     /// Ends the roll after a failed action: with a rollback, where that is wanted and possible.
     async fn action_failed(&self, action: &Action, disturbed: bool, trouble: StepError) -> Halt {
-        if trouble.cause == Cause::Halted {
+        if matches!(trouble.cause, Cause::Halted | Cause::Stale(_)) {
             self.run.put_back_of(&self.step.id, &self.roll.instance).await;
-            return Halt::Halted;
+            return self.run.halt(self.step, &self.subject(), None, None, trouble).await;
         }
         let mut report =
             self.run.failure(self.step, &self.subject(), Some(action.name()), Some(&self.instance), &trouble).await;

@@ -13,6 +13,7 @@ use crate::model::{HostName, InstanceId, Per};
 use crate::plan::{Action, Refusal, Wave};
 use futures::future::join_all;
 use std::collections::BTreeSet;
+use std::sync::OnceLock;
 use std::time::Duration;
 
 /// How long an instance may be unsafe to stop before the rollout stops, when the module has no `healthy` gate to take
@@ -26,13 +27,50 @@ impl InstanceRoll<'_> {
         if !self.run.mutated(Mutation::SafetyIgnored) {
             let within = self.instance.module.healthy.as_ref().map_or(WITHIN, |gate| gate.within);
             let wait = Wait::new(&self.step.id, self.subject(), "safe to stop", within);
-            let safe = self.run.wait_for(&Wait { ends_when_halting: true, ..wait }, || self.safety()).await;
-            safe.map_err(|trouble| trouble.gate_as(Cause::Unsafe))?;
+            self.wait_until_safe(&Wait { ends_when_halting: true, ..wait }).await?;
         }
         let mut state = self.run.state();
         state.disturbed.insert(self.roll.instance.clone());
         state.stopping.insert(self.roll.instance.clone());
         Ok(())
+    }
+
+    /// Ends early when another member has stopped: no step of this plan would start it, so the plan is stale.
+    async fn wait_until_safe(&self, wait: &Wait<'_>) -> Result<(), StepError> {
+        let stopped_member = OnceLock::new();
+        let is_decided = || async {
+            let verdict = self.safety().await;
+            if !verdict.holds
+                && let Some(id) = self.member_stopped_since_the_plan().await
+            {
+                stopped_member.get_or_init(|| id);
+                return Verdict { holds: true, ..verdict };
+            }
+            verdict
+        };
+        self.run.wait_for(wait, is_decided).await.map_err(|trouble| trouble.gate_as(Cause::Unsafe))?;
+        let Some(id) = stopped_member.get() else { return Ok(()) };
+        Err(StepError::new(Cause::Stale(id.host.clone()), format!("{id} has stopped since the plan was made")))
+    }
+
+    /// A member that the plan expects up, and that its supervisor will not start again. An instance that a lost run was
+    /// stopping may still have served when it was observed. Once this run has changed the service, the change may be the
+    /// cause, and must not spread by a new plan.
+    async fn member_stopped_since_the_plan(&self) -> Option<&InstanceId> {
+        let run = self.run;
+        let is_changed = |id: &InstanceId| {
+            let state = run.state();
+            state.started.contains(id) || state.disturbed.contains(id)
+        };
+        if !matches!(self.step.wave, Some(Wave::Canary | Wave::Rest)) || self.roll.members.iter().any(is_changed) {
+            return None;
+        }
+        let stopped = self.roll.members.iter().map(|id| async move {
+            let instance = run.platform.declared.get(id)?;
+            let state = run.host(&id.host).ok()?.process_state(instance).await.ok()?;
+            matches!(state, ProcessState::Down { gave_up: true, .. }).then_some(id)
+        });
+        join_all(stopped).await.into_iter().flatten().next()
     }
 
     async fn safety(&self) -> Verdict {

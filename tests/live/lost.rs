@@ -2,12 +2,42 @@
 //! none of the first one's files, finishes the run. Redis starts at once, which keeps the test short.
 
 use crate::canary::{add_config, all_answer, journals, platform, redis, remove_config, restarted, set_databases};
-use crate::lab::{Lab, kill_moments, signal, until};
+use crate::lab::{Lab, alive, kill_moments, signal, until};
+use std::fs;
 use std::time::Duration;
 
 #[test]
 fn a_run_that_dies_during_its_canary_is_finished_by_the_next() {
     the_next_run_finishes(platform("lost"));
+}
+
+/// A safety rule that keeps a server from being stopped while it has the key `busy`.
+const BUSY_RULE: &str = r#"
+    safe-to-stop {
+        rule "idle" passes=#true { tcp send="EXISTS busy\nQUIT" until="':0' in text" says="it is busy"; }
+    }
+    healthy within="2m""#;
+
+/// The stop that a lost run began ends only after the next run has observed the instance as running.
+#[test]
+fn an_instance_that_ends_after_it_was_observed_is_started_by_a_new_plan() {
+    let lab = platform("late-stop");
+    let path = lab.controller.join("modules/redis.kdl");
+    let module = fs::read_to_string(&path).expect("the module");
+    fs::write(path, module.replace("healthy within=\"6s\"", BUSY_RULE)).expect("the module");
+    let before = lab.pids("redis");
+    redis(&lab, 1, "SET busy 1").expect("an answer");
+    set_databases(&lab, 17);
+
+    let mut apply = lab.command("esapply", &["--yes"]).spawn().expect("esapply");
+    until("the safety check", Duration::from_mins(1), || journals(&lab, apply.id()).contains("check safe"));
+    signal(before[1], "TERM");
+    until("the end of node2", Duration::from_mins(1), || !alive(before[1]));
+    redis(&lab, 1, "DEL busy").expect("an answer");
+
+    assert_eq!(apply.wait().expect("esapply ends").code(), Some(0));
+    all_answer(&lab);
+    lab.esplan(&["--detailed-exitcode"]).expect(0);
 }
 
 /// The same on hosts of any kind.

@@ -20,8 +20,8 @@ pub(super) use cluster::{FILE, RESERVED};
 pub(super) use module::MODULE_FILE;
 pub use page::reference;
 
-/// A node.
-#[derive(Debug)]
+/// A node. Compare it by value: whether equal nodes share an address differs between builds.
+#[derive(Debug, PartialEq, Eq)]
 pub struct Spec {
     /// Its name.
     pub name: Called,
@@ -58,7 +58,7 @@ pub enum Times {
 }
 
 /// A value or a property of a node.
-#[derive(Debug)]
+#[derive(Debug, PartialEq, Eq)]
 pub struct Field {
     /// The property's name, or the placeholder of a value.
     pub name: Called,

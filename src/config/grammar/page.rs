@@ -31,11 +31,10 @@ pub fn reference() -> String {
     let common: Vec<&'static Field> = PROBES.last().iter().flat_map(|last| last.fields()).collect();
     for spec in PROBES {
         _ = writeln!(page, "| **`{}`** | | | {} |", synopsis(spec), spec.about);
-        let shared = |field: &&Field| common.iter().any(|other| std::ptr::eq(*other, *field));
         for field in spec.args {
             row(&mut page, field, "");
         }
-        for field in spec.fields().filter(|field| !shared(field)) {
+        for field in spec.fields().filter(|field| !common.contains(field)) {
             row(&mut page, field, "=");
         }
     }
@@ -87,7 +86,7 @@ fn nodes(page: &mut String, spec: &'static Spec, within: &[&str], described: &mu
     let about = if is_top { "" } else { spec.about };
     let way: String = within.iter().flat_map(|name| ["`", name, "` › "]).collect();
     _ = writeln!(page, "| {way}**`{}`** | {times} | {needed} | {about} |", synopsis(spec));
-    if described.nodes.iter().any(|other| std::ptr::eq(*other, spec)) {
+    if described.nodes.contains(&spec) {
         return;
     }
     described.nodes.push(spec);
@@ -104,7 +103,7 @@ fn nodes(page: &mut String, spec: &'static Spec, within: &[&str], described: &mu
         _ = writeln!(page, "| {} | as above | | |", names.join(", "));
     }
     let inside = if is_top { Vec::new() } else { [within, &[shown(spec.name)]].concat() };
-    let is_probe = |child: &&Spec| PROBES.iter().chain(&READS).any(|probe| std::ptr::eq(*probe, *child));
+    let is_probe = |child: &&Spec| PROBES.contains(child) || READS.contains(child);
     for child in spec.block.iter().filter(|child| !is_probe(child)) {
         nodes(page, child, &inside, described);
     }

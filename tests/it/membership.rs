@@ -141,11 +141,19 @@ fn a_new_member_that_never_ran_does_not_block_the_hand_over() {
                 continue;
             }
             drive::settle(&cluster).await;
+            let mut hand_overs = 0;
             for host in 1..3 {
                 let cluster = cluster.fork();
                 let mut platform = redeclare(&cluster, &moved(&spec, (0, 0, host), Some(4), false), &before);
-                run(&cluster, &mut platform).await.expect("it can be applied").assert_done();
+                let applied = run(&cluster, &mut platform).await.expect("it can be applied");
+                applied.assert_done();
+                // Only a hand-over starts a removed member again.
+                let removed = before.declared.keys().nth(host).expect("a member");
+                let starts_it =
+                    |effect: &Effect| matches!(effect, Effect::Start { instance, .. } if instance == removed);
+                hand_overs += applied.trace.iter().filter(|traced| starts_it(&traced.effect)).count();
             }
+            assert_eq!(hand_overs, 1, "one of them leads");
             return;
         }
         panic!("the new member was never placed");

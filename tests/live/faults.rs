@@ -88,8 +88,8 @@ fn converges(lab: &Lab) {
     all_answer(lab);
 }
 
-/// An unreachable host is reported within a time limit, and the plan shows the others. They can't be changed, since one of
-/// three is already down.
+/// An unreachable host is reported, and the plan shows the others. They can't be changed, since one of three is already
+/// down.
 fn unreachable(lab: &Lab) {
     let before = lab.pids("redis");
     machines(lab).make("cut", "node2");
@@ -165,7 +165,7 @@ fn connection_lost(lab: &Lab) {
     converges(lab);
 }
 
-/// The network of a host is cut during its own restart. The run stops within a time limit and touches nothing else.
+/// The network of a host is cut during its own restart. The run stops and touches nothing else.
 fn cut_in_its_own_restart(lab: &Lab) {
     change(lab);
     cut_off(lab, "redis", "stop");

@@ -66,10 +66,11 @@ async fn a_half_download_is_never_used_and_the_last_words_are_shown() {
 async fn a_client_that_hangs_is_ended_with_what_it_started() {
     let mut machine = Machine::new();
     machine.clients.limit = Duration::from_millis(400);
-    machine.clients.python = machine.program("python3", "sleep 300 & echo $! > ../../child; wait");
+    machine.clients.python = machine.program("python3", "sleep 300 & echo $! > ../../child; wait; : > ../../finished");
     let start = Instant::now();
     let error = machine.lock(vec![need("tool", "1.0", vec![pypi("tool==1.0")])], None).await.expect_err("slow");
     assert!(error.to_string().contains("did not end within 0 s and was stopped"), "{error}");
+    assert!(!machine.folder.path().join("finished").exists(), "the client ran to its own end");
     let child = fs::read_to_string(machine.folder.path().join("child")).expect("a child");
     let ended = || {
         // A zombie that nobody has collected yet counts as gone.

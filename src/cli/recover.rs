@@ -42,7 +42,7 @@ pub struct RecoverFlags {
     pub choose: Option<String>,
 }
 
-/// One state of the platform's files, and who carries it.
+/// One state of the platform's files, and the hosts that carry it.
 struct PlatformState {
     description: Description,
     hosts: Vec<String>,

@@ -164,7 +164,7 @@ fn a_changed_file_shows_whether_host_or_declaration_has_changed() {
     let all = [Some(Origin::Both), Some(Origin::Declared), Some(Origin::Host)];
     assert_eq!(origins(&before), told(all).collect::<Vec<_>>());
     of(&mut before, "coord@node1").applied.clear();
-    assert_eq!(origins(&before), told([None; 3]).collect::<Vec<_>>(), "without a manifest nobody knows");
+    assert_eq!(origins(&before), told([None; 3]).collect::<Vec<_>>(), "without a manifest the origin is unknown");
 }
 
 #[test]

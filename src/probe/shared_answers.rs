@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use tokio::sync::OnceCell;
 
-/// The requests that are on their way. Whoever needs the same answer meanwhile waits for it; a later question is sent anew.
+/// The requests in flight. A question that needs the same answer meanwhile waits for it; a later one is sent anew.
 ///
 /// Only for requests that change nothing, and not during changes: an answer may be as old as the first of its questions.
 #[derive(Default)]

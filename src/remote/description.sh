@@ -1,7 +1,7 @@
 # Writes the platform's description, after the functions of change.sh.
 
 # describe NAME: unpacks the files from a tar on standard input into a folder of their own, points `description/current`
-# at it, and removes the one before. Whoever looks finds the old files or the new ones, never a part.
+# at it, and removes the one before. A reader finds the old files or the new ones, never a part.
 describe() {
     mkdir -p description
     cd description

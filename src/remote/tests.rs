@@ -44,7 +44,7 @@ fn a_unit_and_kernel_settings_are_taken_whole_or_not_at_all() {
     only_whole(KERNEL, "keep_settings ./60-a.conf", b"vm.max_map_count=262144\n", "60-a.conf");
 }
 
-/// An archive that is cut at the end of a file looks whole to who unpacks it: the job would run without the rest.
+/// An archive that is cut at the end of a file looks whole to tar: the job would run without the rest.
 #[test]
 fn a_job_has_all_its_files_or_does_not_run() {
     let mut tar = tar::Builder::new(Vec::new());

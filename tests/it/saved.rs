@@ -122,7 +122,7 @@ impl Sandbox {
         Did { code: output.status.code().unwrap_or(-1), stdout: text(output.stdout), stderr: text(output.stderr) }
     }
 
-    /// Every path below the hosts' prefixes, with the size of what is there.
+    /// Every path below the hosts' prefixes, with its size.
     pub(crate) fn everything(&self) -> Vec<(PathBuf, u64)> {
         fn walk(folder: &Path, found: &mut Vec<(PathBuf, u64)>) {
             for path in fs::read_dir(folder).expect("a folder").flatten().map(|entry| entry.path()) {

@@ -35,7 +35,7 @@ fn an_allowed_kernel_setting_is_set_kept_and_taken_away() {
     let plan = lab.esplan(&["--detailed-exitcode"]).expect(2).text();
     println!("{plan}");
     assert!(plan.contains(&format!("set {NAME}=5000 on node[1-2]")), "{plan}");
-    assert!(plan.contains(&is("node1")), "what is there is read whole: {plan}");
+    assert!(plan.contains(&is("node1")), "the observed value is read whole: {plan}");
     // The kernel settings of such a host can't be written yet.
     let failed = lab.esapply(&[]).expect(4).text();
     assert!(failed.contains("can't be set to 5000; help: in a container, set it on the machine itself"), "{failed}");

@@ -1,4 +1,4 @@
-//! The acceptance tools beside a lab: a writer that remembers acknowledged writes, and watchers from outside.
+//! The tools of `fixtures/accept` beside a lab: a writer that remembers acknowledged writes, and watchers from outside.
 
 use crate::lab::{Lab, alive, signal, until};
 use serde_json::Value;

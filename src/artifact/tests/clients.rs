@@ -73,7 +73,7 @@ async fn a_client_that_hangs_is_ended_with_what_it_started() {
     assert!(!machine.folder.path().join("finished").exists(), "the client ran to its own end");
     let child = fs::read_to_string(machine.folder.path().join("child")).expect("a child");
     let ended = || {
-        // A zombie that nobody has collected yet counts as gone.
+        // A zombie counts as gone.
         let stat = fs::read_to_string(format!("/proc/{}/stat", child.trim()));
         stat.map_or(true, |stat| stat.rsplit(')').next().is_some_and(|rest| rest.trim().starts_with('Z')))
     };

@@ -1,4 +1,4 @@
-//! What is reached for whom.
+//! The files of each instance, and the values that its templates can read.
 
 use super::*;
 use serde_json::json;

@@ -14,7 +14,7 @@ struct Sandbox {
     process: DesiredProcess,
     limits: ProcessLimits,
     locks: bool,
-    /// What whoever starts it has done before.
+    /// Shell commands that run before the launcher, as a supervisor's would.
     before: &'static str,
     user: Option<&'static str>,
 }
@@ -109,7 +109,7 @@ fn the_launcher_passes_arguments_and_environment_unchanged() {
 fn the_end_of_the_pipe_that_the_supervisor_polls_stays_open() {
     let sandbox = Sandbox::new("stdin", &["/bin/cat"]);
     let mut child = sandbox.start_with(Stdio::piped());
-    child.stdin.take().expect("a pipe").write_all(b"still here").expect("somebody reads");
+    child.stdin.take().expect("a pipe").write_all(b"still here").expect("the pipe is open");
     assert!(child.wait().expect("ends").success());
     assert_eq!(sandbox.console(), "still here");
 }
@@ -212,7 +212,7 @@ fn memory_may_be_locked_as_far_as_allowed() {
     sandbox.locks = true;
     let [raised, soft] = limits(&sandbox);
     assert_eq!(soft, raised, "soft is hard");
-    // Only who has the right to raises the hard one.
+    // Only a privileged process can raise the hard limit.
     assert!(raised == "unlimited" || raised == hard, "{raised} was {hard}");
 }
 
@@ -258,7 +258,7 @@ fn a_service_started_by_root_runs_as_its_declared_user() {
     use std::os::unix::fs::{MetadataExt, chown};
     let mut sandbox = Sandbox::new("user", &["/bin/sh", "-c", "id -un; echo $$; echo $TMPDIR"]);
     if fs::metadata(&sandbox.prefix).expect("folder").uid() != 0 {
-        return; // Only root can become somebody else; for others the declared user is not looked at.
+        return; // Only root can change its user; for other users the launcher ignores the declared one.
     }
     sandbox.user = Some("nobody");
     let nobody = Command::new("id").args(["-u", "nobody"]).output().expect("id").stdout;

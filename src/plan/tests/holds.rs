@@ -98,7 +98,7 @@ fn a_start_releases_a_stopped_instance_and_waits_for_its_gates() {
     assert_eq!((told(&plain).as_str(), plain.outcome()), ("", Outcome::Nothing), "it is left as it is");
     let (plan, _, text) = checked(&example_roles(), &before, &asking(Request::Start, &["store-hot"]));
     assert!(text.starts_with("[Repair] start store-hot@node2: release start ready after healthy\n"), "{text}");
-    assert!(plan.applyable() && plan.stale(&before).is_none(), "it relies on what is there, hold and all");
+    assert!(plan.applyable() && plan.stale(&before).is_none(), "it relies on the observed hold");
     let (_, _, text) = checked(&example_roles(), &before, &asking(Request::Start, &["coord"]));
     assert_eq!(text, "", "the others run");
 }

@@ -70,7 +70,7 @@ fn a_majority_is_lowered_as_members_leave() {
         "when store-lead@node6 leaves lower to 2",
     ];
     assert!(half.ends_with(&end.map(str::to_owned)), "{half:?}");
-    // Whoever stays could not agree to it.
+    // The remaining voter could not lower the number alone.
     let one = course(2, 1, 2);
     assert!(one.ends_with(&["when store-lead@node2 leaves lower to 1", "leave node2"].map(str::to_owned)), "{one:?}");
 }

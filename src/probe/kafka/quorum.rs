@@ -1,4 +1,4 @@
-//! The quorum of controllers in a service without ZooKeeper: who leads it, and how long its members have been silent.
+//! The quorum of controllers in a service without ZooKeeper: its leader, and how long its members have been silent.
 //! Any broker passes the request on to the leader.
 
 use super::{AnswerBytes, framed, garbage, newest_version, send_request};

@@ -1,4 +1,4 @@
-//! Services that ask who we are, and services behind TLS with a private CA.
+//! Services that require a login, and services behind TLS with a private CA.
 
 use super::support::{expr, gate, get, id, kafka, line, module, name, platform_of, response, serve, template};
 use crate::desired::Platform;

@@ -15,7 +15,7 @@ fn artifact() -> Digest {
     Digest::of(b"artifact")
 }
 
-/// What happened: who got it from whom, and when.
+/// The sender for each host, and how long the distribution took.
 #[derive(Debug, Default)]
 struct SpreadResult {
     from: BTreeMap<HostName, Sender>,

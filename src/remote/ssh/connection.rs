@@ -23,7 +23,7 @@ const SESSIONS: usize = 8;
 const SESSION_WITHIN: Duration = Duration::from_secs(30);
 /// Longest wait for the host's answer to a new channel.
 const OPEN_WITHIN: Duration = Duration::from_secs(30);
-/// A failure counts for all who wait: within this time there is no further attempt.
+/// A failure counts for all waiting callers: within this time there is no further attempt.
 const RECENT: Duration = Duration::from_secs(2);
 /// Pauses between attempts to reopen a lost connection.
 const BACKOFF: [Duration; 6] = [

@@ -225,7 +225,7 @@ mod tests {
         let twice = [bind(&host, b"session", 0), login(&ours, b"session", "ops"), login(&ours, b"session", "ops")];
         assert_eq!(kinds(&errand, &twice).await, [SUCCESS, SIGN_RESPONSE, FAILURE], "once");
         let unbound = [login(&ours, b"session", "ops")];
-        assert_eq!(kinds(&errand, &unbound).await, [FAILURE], "it does not say whom it talks to");
+        assert_eq!(kinds(&errand, &unbound).await, [FAILURE], "it does not name its server");
         let elsewhere = [bind(&other, b"session", 0), login(&ours, b"session", "ops")];
         assert_eq!(kinds(&errand, &elsewhere).await, [FAILURE, FAILURE], "another host");
         let forwarded = [bind(&host, b"session", 1), login(&ours, b"session", "ops")];

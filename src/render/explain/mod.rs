@@ -121,8 +121,8 @@ fn connection(page: &mut ExplainPage, module: &Module) {
         page.line(2, &format!("over TLS{when}: a certificate of a CA in `{}`, for {name}", tls.ca));
     }
     if let Some(auth) = &connection.auth {
-        let who = if auth.user.is_some() { "a user with the secret of" } else { "the token in" };
-        page.line(2, &format!("as {who} `{}`{}", auth.secret, page.when_some(auth.when.as_ref())));
+        let login = if auth.user.is_some() { "a user with the secret of" } else { "the token in" };
+        page.line(2, &format!("as {login} `{}`{}", auth.secret, page.when_some(auth.when.as_ref())));
     }
     for login in &connection.logins {
         page.line(2, &format!("after `{}`{}", login.send.0.value, page.when_some(login.when.as_ref())));

@@ -133,7 +133,7 @@ pub(super) fn syntax(module: &Module) -> &'static str {
 
 /// A probe as a sentence: its condition in the module's words, or else its expression.
 pub(super) fn probe(probe: &Probe) -> String {
-    let who = match probe.on {
+    let instances = match probe.on {
         ProbeOn::SelfInstance => "this instance",
         ProbeOn::Any => "any instance",
         ProbeOn::Each => "each instance",
@@ -164,8 +164,8 @@ pub(super) fn probe(probe: &Probe) -> String {
     let until = probe.until.as_ref().map_or_else(String::new, |until| format!(", until {}", inline(until)));
     let twice = if probe.twice { ", twice in a row" } else { "" };
     match &probe.doc {
-        Some(doc) => format!("{doc} (asks {who} for {asked}{twice})"),
-        None => format!("asks {who} for {asked}{until}{twice}"),
+        Some(doc) => format!("{doc} (asks {instances} for {asked}{twice})"),
+        None => format!("asks {instances} for {asked}{until}{twice}"),
     }
 }
 

@@ -10,7 +10,7 @@ pub(in crate::remote::ssh) type ReadValue<T> = Result<T, String>;
 pub(in crate::remote::ssh) enum Strict {
     /// No.
     Yes,
-    /// No: nobody can answer the question.
+    /// No: es_cluster does not prompt for host keys.
     Ask,
     /// Yes, and the key is recorded.
     AcceptNew,

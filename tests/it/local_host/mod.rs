@@ -1,5 +1,6 @@
 //! The real operations on a host, on this machine: files, processes and locks.
 
+mod cost;
 mod cut;
 mod destroy;
 mod disks;

@@ -36,10 +36,10 @@ pub(super) const COMPAT: &[&str] = &["version", "other"];
 pub(super) const CHANGE: &[&str] = &["from", "to"];
 
 /// In the property `files` of `no-return`.
-pub(super) const FILES: &[&str] = &["was"];
+pub(super) const FILES: &[&str] = &["was", "earlier"];
 
 /// In `upgrade`.
-pub(super) const STEP: &[&str] = &["from", "to", "found", "was", "ran_with", "leaving", "running"];
+pub(super) const STEP: &[&str] = &["from", "to", "found", "was", "earlier", "ran_with", "leaving", "running"];
 
 /// In messages about a refused key of free configuration.
 pub(super) const KEY: &[&str] = &["version", "key"];

@@ -1,4 +1,4 @@
-//! Every KDL block in the documentation is KDL, and each whole `cluster.kdl` is valid with the shipped modules.
+//! The manual agrees with the programs: its KDL is valid, its commands are understood, and its plans are real ones.
 
 use clap::error::ErrorKind;
 use es_cluster::cli::args::{Esapply, Esplan};
@@ -30,8 +30,14 @@ fn pages() -> Vec<PathBuf> {
     pages
 }
 
+/// The contents of a page's code blocks in one language.
+fn blocks_in(language: &str, text: &str) -> Vec<String> {
+    let fence = format!("```{language}\n");
+    text.split(&fence).skip(1).filter_map(|rest| rest.split("\n```").next()).map(str::to_owned).collect()
+}
+
 fn blocks(text: &str) -> Vec<String> {
-    text.split("```kdl\n").skip(1).filter_map(|rest| rest.split("\n```").next()).map(str::to_owned).collect()
+    blocks_in("kdl", text)
 }
 
 #[test]
@@ -243,9 +249,59 @@ fn every_link_leads_somewhere() {
 fn the_plan_of_the_first_page_is_a_real_one() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let page = fs::read_to_string(root.join("README.md")).expect("a page");
-    let shown: Vec<&str> = page.split("```text\n").skip(1).filter_map(|rest| rest.split("\n```").next()).collect();
+    let shown = blocks_in("text", &page);
     let real = fs::read_to_string(root.join("fixtures/first-page.txt")).expect("a golden file");
     assert!(!shown.is_empty() && shown.iter().all(|part| real.contains(part)), "{shown:#?}\nis no part of\n{real}");
+}
+
+/// On these pages a `text` block is a part of a scenario's plan. A `console` block is from a run with real services; it has
+/// times and process ids, so no test compares it.
+#[test]
+fn the_plans_on_the_pages_are_real_ones() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
+    let scenarios = fs::read_dir(root.join("fixtures/scenarios")).expect("the scenarios").flatten();
+    let plans: Vec<String> =
+        scenarios.filter_map(|scenario| fs::read_to_string(scenario.path().join("plan.txt")).ok()).collect();
+    for page in ["docs/problems.md", "docs/recovery.md"] {
+        let shown = blocks_in("text", &fs::read_to_string(root.join(page)).expect("a page"));
+        assert!(!shown.is_empty(), "{page} shows no plan");
+        for part in &shown {
+            assert!(plans.iter().any(|plan| plan.contains(part)), "{page}: no plan.txt of a scenario has:\n{part}");
+        }
+    }
+}
+
+/// The picture is the graph of the repository's own `cluster.kdl`.
+#[test]
+fn the_picture_of_a_rollout_is_a_real_one() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
+    let folder = crate::cli::folder(&fs::read_to_string(root.join("cluster.kdl")).expect("cluster.kdl"));
+    fs::copy(root.join("cluster.lock"), folder.path().join("cluster.lock")).expect("cluster.lock");
+    let graph = crate::cli::run(folder.path(), "esplan", &["graph", "--format", "svg"]);
+    assert_eq!(graph.code, 0, "{graph:?}");
+    let picture = root.join("docs/pictures/rollout.svg");
+    if std::env::var_os("UPDATE").is_some() {
+        fs::write(&picture, &graph.stdout).expect("written");
+    }
+    assert_eq!(fs::read_to_string(&picture).expect("the picture"), graph.stdout, "UPDATE=1 draws it again");
+}
+
+/// Terms are changed in ARCHITECTURE.md. `esplan manual` has only the pages in `docs`, so one of them has a copy.
+#[test]
+fn the_glossary_has_the_terms_of_the_architecture() {
+    fn terms(text: &str) -> &str {
+        let start = text.find("| term | meaning |").expect("a table of terms");
+        text[start..].split("\n\n").next().unwrap_or_default()
+    }
+    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
+    let architecture = fs::read_to_string(root.join("ARCHITECTURE.md")).expect("ARCHITECTURE.md");
+    let page = root.join("docs/glossary.md");
+    let read_page = || fs::read_to_string(&page).expect("the glossary");
+    if std::env::var_os("UPDATE").is_some() {
+        let glossary = read_page();
+        fs::write(&page, glossary.replace(terms(&glossary), terms(&architecture))).expect("written");
+    }
+    assert_eq!(terms(&read_page()), terms(&architecture), "UPDATE=1 copies the table to docs/glossary.md");
 }
 
 fn esplan(words: &[&str]) -> (Option<i32>, String, String) {

@@ -7,21 +7,21 @@ use crate::diag::nearest;
 
 impl<'a> Node<'a> {
     /// The children by name. An unknown name is reported with the nearest known one.
-    pub(super) fn body(&self) -> Body<'a> {
+    pub(crate) fn body(&self) -> Body<'a> {
         Body::new(self.children(), self.spec, &format!("in `{}`", self.name()))
     }
 }
 
 /// The children of a node, by name, in the order of the file.
 #[derive(Debug)]
-pub(super) struct Body<'a> {
+pub(crate) struct Body<'a> {
     nodes: Vec<Node<'a>>,
     /// The known names that the unknown ones most likely mean.
     misspelt: Vec<&'static str>,
 }
 
 impl<'a> Body<'a> {
-    pub(super) fn new(nodes: Vec<Node<'a>>, within: &'static Spec, place: &str) -> Self {
+    pub(crate) fn new(nodes: Vec<Node<'a>>, within: &'static Spec, place: &str) -> Self {
         let known: Vec<&'static str> = within.words().collect();
         let (nodes, strangers): (Vec<_>, Vec<_>) = nodes.into_iter().partition(|node| known.contains(&node.name()));
         let mut misspelt = Vec::new();
@@ -34,7 +34,7 @@ impl<'a> Body<'a> {
 
     /// Adds the nodes of another file. If one of the files has a section, a node with a block and nothing else, its content is
     /// added to the node of the same name in the other.
-    pub(super) fn join(&mut self, nodes: Vec<Node<'a>>) {
+    pub(crate) fn join(&mut self, nodes: Vec<Node<'a>>) {
         for mut node in nodes {
             let is_same = |own: &&mut Node<'a>| own.name() == node.name() && (own.is_section() || node.is_section());
             match self.nodes.iter_mut().find(is_same) {
@@ -49,12 +49,12 @@ impl<'a> Body<'a> {
     }
 
     /// Whether an unknown name most likely means this one. Then this one must not be reported as missing, too.
-    pub(super) fn misspells(&self, name: &str) -> bool {
+    pub(crate) fn misspells(&self, name: &str) -> bool {
         self.misspelt.contains(&name)
     }
 
     /// The child with this name. A second one is a mistake; the report shows both places.
-    pub(super) fn one(&mut self, name: &str) -> Option<Node<'a>> {
+    pub(crate) fn one(&mut self, name: &str) -> Option<Node<'a>> {
         let mut all = self.many(name).into_iter();
         let first = all.next()?;
         for more in all {
@@ -65,19 +65,19 @@ impl<'a> Body<'a> {
     }
 
     /// All children with this name.
-    pub(super) fn many(&mut self, name: &str) -> Vec<Node<'a>> {
+    pub(crate) fn many(&mut self, name: &str) -> Vec<Node<'a>> {
         let (wanted, rest) = std::mem::take(&mut self.nodes).into_iter().partition(|node| node.name() == name);
         self.nodes = rest;
         wanted
     }
 
     /// Whether a child with this name is left.
-    pub(super) fn has(&self, name: &str) -> bool {
+    pub(crate) fn has(&self, name: &str) -> bool {
         self.nodes.iter().any(|node| node.name() == name)
     }
 
     /// The children that are left, in order.
-    pub(super) fn rest(self) -> Vec<Node<'a>> {
+    pub(crate) fn rest(self) -> Vec<Node<'a>> {
         self.nodes
     }
 }

@@ -7,7 +7,7 @@ use crate::diag::{Code, Diag, SourceId, Sources, Span};
 use kdl::KdlDocument;
 
 /// Limit of one KDL file or template, in bytes. Real ones have some kilobytes; the limit bounds time and memory.
-pub(super) const MOST_BYTES: u64 = 4 * 1024 * 1024;
+pub(crate) const MOST_BYTES: u64 = 4 * 1024 * 1024;
 /// Limit of the file with all its includes, in bytes.
 const MOST_TOGETHER: u64 = 8 * 1024 * 1024;
 /// Limit of files in one cluster.
@@ -17,40 +17,40 @@ const DEEPEST_INCLUDE: usize = 16;
 
 /// A parsed file.
 #[derive(Debug)]
-pub(super) struct Parsed {
-    pub(super) source: SourceId,
-    pub(super) document: KdlDocument,
+pub(crate) struct Parsed {
+    pub(crate) source: SourceId,
+    pub(crate) document: KdlDocument,
     /// For each `include`: the position of its node, and the index of the included file.
     includes: Vec<(usize, usize)>,
 }
 
 /// The file and everything that it includes.
 #[derive(Debug, Default)]
-pub(super) struct FileTree {
+pub(crate) struct FileTree {
     files: Vec<Parsed>,
     /// The path of each file, and the place of its `include`. The first file has none.
     paths: Vec<(String, Option<Span>)>,
     /// Names and bytes of all files, for the digest.
-    pub(super) texts: Vec<(String, Vec<u8>)>,
+    pub(crate) texts: Vec<(String, Vec<u8>)>,
 }
 
 impl FileTree {
     /// Reads the file and its includes. `None` when the file itself can't be used.
-    pub(super) fn read(files: &dyn Files, path: &str, cx: &Cx, sources: &mut Sources) -> Option<Self> {
+    pub(crate) fn read(files: &dyn Files, path: &str, cx: &Cx, sources: &mut Sources) -> Option<Self> {
         let mut tree = Self::default();
         tree.add(files, path, None, &mut Vec::new(), cx, sources)?;
         Some(tree)
     }
 
     /// Resolves a path that is written at `span`: it is relative to the file there.
-    pub(super) fn beside(&self, span: Span, target: &str) -> String {
+    pub(crate) fn beside(&self, span: Span, target: &str) -> String {
         let file = self.files.iter().position(|file| file.source == span.source);
         let from = file.and_then(|index| self.paths.get(index)).map_or("", |(path, _)| path.as_str());
         relative(from, target)
     }
 
     /// The top-level nodes of all files, included ones in the place of their `include`.
-    pub(super) fn nodes<'a>(&'a self, cx: &'a Cx) -> Vec<Node<'a>> {
+    pub(crate) fn nodes<'a>(&'a self, cx: &'a Cx) -> Vec<Node<'a>> {
         let mut nodes = Vec::new();
         if !self.files.is_empty() {
             self.collect(0, cx, &mut nodes);
@@ -157,7 +157,7 @@ impl FileTree {
 }
 
 /// Decodes UTF-8. Reports the first invalid byte.
-pub(super) fn utf8(path: &str, bytes: &[u8], from: Option<Span>, cx: &Cx) -> Option<String> {
+pub(crate) fn utf8(path: &str, bytes: &[u8], from: Option<Span>, cx: &Cx) -> Option<String> {
     match std::str::from_utf8(bytes) {
         Ok(text) => Some(text.to_owned()),
         Err(bad) => {

@@ -3,63 +3,45 @@
 //! Nothing here touches a disk: texts come through [`Files`]. The files are untrusted like any input: sizes, nesting,
 //! ranges, includes and the number of reports are limited.
 
-mod accept;
-mod allow;
-mod attached;
 mod body;
-mod checks;
 mod cluster;
-mod continued;
-mod default_versions;
 mod files;
-mod folders;
 mod fragments;
-mod free;
-mod given;
 mod grammar;
-mod hosts;
-mod ids;
-mod keys;
 mod known_modules;
 mod meaning;
-mod merge;
 mod module;
 mod module_search_path;
 mod modules;
-mod named;
-mod ports;
 mod range;
 mod reader;
 mod report;
-mod roles;
 mod scalars;
-mod schedules;
 #[cfg(test)]
 mod short_forms;
-mod ssh;
 #[cfg(test)]
 mod tests;
 mod typed;
 mod values;
-mod versions;
 mod written;
 
-pub use accept::expired;
-pub use folders::is_folder;
+pub use cluster::accept::expired;
+pub use cluster::folders::is_folder;
+pub use cluster::ids::uses_number;
+pub use cluster::merge::{params_of, version_of};
+pub use cluster::ports::{ports_of, template_params, with_nodes_of_ports};
 pub use grammar::{Absent, Called, Field, Spec, Times, languages, reference};
-pub use ids::uses_number;
 pub use known_modules::KnownModules;
 pub use meaning::meaning;
-pub use merge::{params_of, version_of};
 pub use module_search_path::{ModuleFolder, ModuleOrigin, ModuleSearchPath};
 pub use modules::ModuleFile;
-pub use ports::{ports_of, template_params, with_nodes_of_ports};
 pub use values::{duration, size};
 
 use crate::diag::{Code, Diag, Diagnostics, Sources};
 use crate::model::{Cluster, Digest, FileConflicts, Module, ModuleName};
+use cluster::hosts::Hosts;
+use cluster::{accept, allow, attached, checks, default_versions, given, head, merge, roles, schedules, versions};
 use files::FileTree;
-use hosts::Hosts;
 use indexmap::IndexMap;
 use modules::Library;
 use reader::Cx;
@@ -199,19 +181,19 @@ fn read(
     let names = library.names.clone();
     let names: Vec<&str> = names.iter().map(String::as_str).collect();
     // If a section's name is misspelt, only report that: no missing section, and no unknown names that it may declare.
-    let mut body = cluster::sections(tree.nodes(cx));
+    let mut body = head::sections(tree.nodes(cx));
     let misspelt = ["cluster", "roles", "hosts", "versions"].map(|name| body.misspells(name));
     let [cluster_misspelt, roles_misspelt, hosts_misspelt, versions_misspelt] = misspelt;
-    let head = body.one("cluster").map(|node| cluster::head(&node));
+    let head = body.one("cluster").map(|node| head::head(&node));
     let (no_head, no_roles) = (head.is_none() && !cluster_misspelt, !body.has("roles") && !roles_misspelt);
     for (missing, absent) in [("cluster", no_head), ("roles", no_roles)] {
         if absent {
-            cx.report(cluster::no_section(path, missing));
+            cx.report(head::no_section(path, missing));
         }
     }
-    let (versions, versions_whole) = cluster::versions(&body.many("versions"), &names);
-    let rollout = body.one("rollout").map(|node| cluster::rollout(&node)).unwrap_or_default();
-    let secrets = cluster::secrets(body.many("secret"), &body.many("secrets"));
+    let (versions, versions_whole) = head::versions(&body.many("versions"), &names);
+    let rollout = body.one("rollout").map(|node| head::rollout(&node)).unwrap_or_default();
+    let secrets = head::secrets(body.many("secret"), &body.many("secrets"));
     let cluster_name = head.as_ref().and_then(|head| head.name.as_ref()).map_or("cluster", |name| name.as_str());
     let mut hosts = Hosts::read(&body.many("hosts"), cluster_name);
     hosts.whole &= !hosts_misspelt;

@@ -31,31 +31,31 @@ pub struct ModuleFile {
 
 /// A module without mistakes, and its files.
 #[derive(Debug, Clone)]
-pub(super) struct KnownModule {
-    pub(super) module: Arc<Module>,
-    pub(super) files: Vec<ModuleFile>,
+pub(crate) struct KnownModule {
+    pub(crate) module: Arc<Module>,
+    pub(crate) files: Vec<ModuleFile>,
 }
 
 /// The modules that exist, and those that were read.
-pub(super) struct Library<'f> {
+pub(crate) struct Library<'f> {
     files: &'f dyn Files,
     folders: BTreeMap<String, ModuleFolder>,
     /// Modules that were read before.
     known: Option<&'f BTreeMap<ModuleName, KnownModule>>,
     /// The folders in which modules are searched.
-    pub(super) searched: Vec<String>,
+    pub(crate) searched: Vec<String>,
     /// All modules that exist, by name and sorted.
-    pub(super) names: Vec<String>,
+    pub(crate) names: Vec<String>,
     /// The modules that were read; `None` if a module can't be used.
-    pub(super) read: IndexMap<ModuleName, Option<Arc<Module>>>,
+    pub(crate) read: IndexMap<ModuleName, Option<Arc<Module>>>,
     /// Modules with mistakes. A name that such a module lacks may still exist.
-    pub(super) broken: Vec<ModuleName>,
+    pub(crate) broken: Vec<ModuleName>,
     read_files: Vec<ModuleFile>,
     fragments: Fragments,
 }
 
 impl<'f> Library<'f> {
-    pub(super) fn open(files: &'f dyn Files, folders: &ModuleSearchPath, cx: &Cx) -> Self {
+    pub(crate) fn open(files: &'f dyn Files, folders: &ModuleSearchPath, cx: &Cx) -> Self {
         let searched = folders.0.iter().map(|folder| folder.path.clone()).collect();
         let (folders, mistakes) = folders.modules(files);
         for mistake in mistakes {
@@ -74,17 +74,17 @@ impl<'f> Library<'f> {
         }
     }
 
-    pub(super) fn with_known(self, known: &'f BTreeMap<ModuleName, KnownModule>) -> Self {
+    pub(crate) fn with_known(self, known: &'f BTreeMap<ModuleName, KnownModule>) -> Self {
         Self { known: Some(known), ..self }
     }
 
     /// Where a module comes from.
-    pub(super) fn origin(&self, name: &ModuleName) -> ModuleOrigin {
+    pub(crate) fn origin(&self, name: &ModuleName) -> ModuleOrigin {
         self.folders.get(name.as_str()).map_or(ModuleOrigin::Own, |folder| folder.origin)
     }
 
     /// Reads a module and what it requires, unless they were read before.
-    pub(super) fn need(&mut self, name: &ModuleName, cx: &Cx, sources: &mut Sources) {
+    pub(crate) fn need(&mut self, name: &ModuleName, cx: &Cx, sources: &mut Sources) {
         let mut wanted = vec![name.clone()];
         while let Some(name) = wanted.pop() {
             if self.read.contains_key(&name) || !self.names.iter().any(|known| known == name.as_str()) {
@@ -180,7 +180,7 @@ impl<'f> Library<'f> {
     }
 
     /// Reads every module of the operator. Those of a release have no mistakes.
-    pub(super) fn need_all(&mut self, cx: &Cx, sources: &mut Sources) {
+    pub(crate) fn need_all(&mut self, cx: &Cx, sources: &mut Sources) {
         let own = self.folders.iter().filter(|(_, folder)| folder.origin == ModuleOrigin::Own);
         let own: Vec<ModuleName> = own.filter_map(|(name, _)| ModuleName::new(name).ok()).collect();
         for name in own {
@@ -189,7 +189,7 @@ impl<'f> Library<'f> {
     }
 
     /// The files of some modules, by path. A fragment is there once for each module that includes it.
-    pub(super) fn files_of(&self, modules: &[ModuleName]) -> Vec<ModuleFile> {
+    pub(crate) fn files_of(&self, modules: &[ModuleName]) -> Vec<ModuleFile> {
         let mut files: Vec<ModuleFile> =
             self.read_files.iter().filter(|file| modules.contains(&file.module)).cloned().collect();
         files.sort_unstable_by(|a, b| (&a.path, &a.module).cmp(&(&b.path, &b.module)));
@@ -197,7 +197,7 @@ impl<'f> Library<'f> {
     }
 
     /// Reports each circle of `requires` and `after` once.
-    pub(super) fn cycles(&self, cx: &Cx) {
+    pub(crate) fn cycles(&self, cx: &Cx) {
         let mut done: Vec<&ModuleName> = Vec::new();
         for name in self.read.keys() {
             let mut way: Vec<Spanned<ModuleName>> = Vec::new();
@@ -246,7 +246,7 @@ fn circle(way: &[Spanned<ModuleName>]) -> Diag {
 }
 
 /// A digest of modules with their templates. It depends neither on the folder's location nor on the order of reading.
-pub(super) fn digest(files: &[ModuleFile]) -> Digest {
+pub(crate) fn digest(files: &[ModuleFile]) -> Digest {
     let mut texts: Vec<(String, &[u8])> =
         files.iter().map(|file| (format!("/{}", file.path), file.bytes.as_slice())).collect();
     texts.sort_unstable();

@@ -15,14 +15,14 @@ const MOST_DIAGNOSTICS: usize = 200;
 
 /// Collects the mistakes of all decoders of a run.
 #[derive(Debug, Default)]
-pub(super) struct Cx {
+pub(crate) struct Cx {
     diagnostics: RefCell<Diagnostics>,
     /// The files that were parsed, to find places inside their texts.
     files: RefCell<Vec<(SourceId, String)>>,
 }
 
 impl Cx {
-    pub(super) fn report(&self, diag: Diag) {
+    pub(crate) fn report(&self, diag: Diag) {
         let mut diagnostics = self.diagnostics.borrow_mut();
         if diagnostics.len() < MOST_DIAGNOSTICS {
             diagnostics.push(diag);
@@ -30,7 +30,7 @@ impl Cx {
     }
 
     /// Parses a text. `None` if it is not KDL; the mistakes are reported.
-    pub(super) fn parse(&self, name: &str, text: &str, source: SourceId) -> Option<KdlDocument> {
+    pub(crate) fn parse(&self, name: &str, text: &str, source: SourceId) -> Option<KdlDocument> {
         self.files.borrow_mut().push((source, text.to_owned()));
         syntax::parse(name, text, source, Code::Syntax)
             .map_err(|found| {
@@ -42,29 +42,29 @@ impl Cx {
     }
 
     /// The text of a parsed file at a place.
-    pub(super) fn written(&self, place: Span) -> Option<String> {
+    pub(crate) fn written(&self, place: Span) -> Option<String> {
         let files = self.files.borrow();
         let (_, text) = files.iter().find(|(source, _)| *source == place.source)?;
         text.get(place.start..place.start + place.len).map(str::to_owned)
     }
 
-    pub(super) fn count(&self) -> usize {
+    pub(crate) fn count(&self) -> usize {
         self.diagnostics.borrow().len()
     }
 
-    pub(super) fn into_diagnostics(self) -> Diagnostics {
+    pub(crate) fn into_diagnostics(self) -> Diagnostics {
         self.diagnostics.into_inner().sorted()
     }
 }
 
 /// A node with its file, and a record of the parts that were read.
 #[derive(Debug)]
-pub(super) struct Node<'a> {
-    pub(super) cx: &'a Cx,
+pub(crate) struct Node<'a> {
+    pub(crate) cx: &'a Cx,
     source: SourceId,
     kdl: &'a KdlNode,
     /// Its entry in the tables of the language.
-    pub(super) spec: &'static Spec,
+    pub(crate) spec: &'static Spec,
     args_read: Cell<usize>,
     props_read: RefCell<Vec<&'static str>>,
     all_props_read: Cell<bool>,
@@ -75,7 +75,7 @@ pub(super) struct Node<'a> {
 
 impl<'a> Node<'a> {
     /// A node in a block that `within` describes.
-    pub(super) fn new(cx: &'a Cx, source: SourceId, kdl: &'a KdlNode, within: &Spec) -> Self {
+    pub(crate) fn new(cx: &'a Cx, source: SourceId, kdl: &'a KdlNode, within: &Spec) -> Self {
         Self {
             cx,
             source,
@@ -90,27 +90,27 @@ impl<'a> Node<'a> {
     }
 
     /// Whether it is a section: it has a block and nothing else, and may occur once.
-    pub(super) fn is_section(&self) -> bool {
+    pub(crate) fn is_section(&self) -> bool {
         self.kdl.entries().is_empty() && self.kdl.children().is_some() && self.spec.times == Times::Once
     }
 
     /// Joins the block of another file's node with this one's.
-    pub(super) fn add_block_of(&mut self, other: &Node<'a>) {
+    pub(crate) fn add_block_of(&mut self, other: &Node<'a>) {
         self.joined.extend(other.kdl.children().map(|block| (other.source, block)));
     }
 
     /// The node's name.
-    pub(super) fn name(&self) -> &'a str {
+    pub(crate) fn name(&self) -> &'a str {
         self.kdl.name().value()
     }
 
     /// The place of the name.
-    pub(super) fn name_span(&self) -> Span {
+    pub(crate) fn name_span(&self) -> Span {
         self.span_of(self.kdl.name().span())
     }
 
     /// The place of name, arguments and properties, without the block.
-    pub(super) fn span(&self) -> Span {
+    pub(crate) fn span(&self) -> Span {
         let name = self.name_span();
         let end = self.kdl.entries().last().map_or(name.start + name.len, |entry| {
             let span = self.span_of(entry.span());
@@ -155,7 +155,7 @@ impl<'a> Node<'a> {
     }
 
     /// The argument at a position, read in order; a report when it is absent.
-    pub(super) fn arg<T: FromKdl>(&self, index: usize, what: &str) -> Option<Spanned<T>> {
+    pub(crate) fn arg<T: FromKdl>(&self, index: usize, what: &str) -> Option<Spanned<T>> {
         if self.entries(|e| e.name().is_none()).nth(index).is_none() {
             let name = self.name();
             let diag = Diag::at(Code::Missing, self.span(), format!("`{name}` needs {what}"))
@@ -168,7 +168,7 @@ impl<'a> Node<'a> {
 
     /// The first argument. Unlike [`Node::arg`], it is called `what` in the report of a wrong type, not by the node's
     /// name.
-    pub(super) fn arg_as<T: FromKdl>(&self, what: &str) -> Option<Spanned<T>> {
+    pub(crate) fn arg_as<T: FromKdl>(&self, what: &str) -> Option<Spanned<T>> {
         if self.arg_count() == 0 {
             return self.arg(0, what);
         }
@@ -176,7 +176,7 @@ impl<'a> Node<'a> {
     }
 
     /// The argument at a position, if it is there.
-    pub(super) fn opt_arg<T: FromKdl>(&self, index: usize, what: &str) -> Option<Spanned<T>> {
+    pub(crate) fn opt_arg<T: FromKdl>(&self, index: usize, what: &str) -> Option<Spanned<T>> {
         self.args_read.set(self.args_read.get().max(index + 1));
         let entry = self.entries(|e| e.name().is_none()).nth(index)?;
         match index {
@@ -186,13 +186,13 @@ impl<'a> Node<'a> {
     }
 
     /// All arguments from a position on.
-    pub(super) fn args<T: FromKdl>(&self, from: usize, what: &str) -> Vec<Spanned<T>> {
+    pub(crate) fn args<T: FromKdl>(&self, from: usize, what: &str) -> Vec<Spanned<T>> {
         self.args_read.set(usize::MAX);
         self.entries(|e| e.name().is_none()).skip(from).filter_map(|entry| self.read(entry, what)).collect()
     }
 
     /// All arguments, read by a function: for types that a module declares.
-    pub(super) fn args_with<T>(
+    pub(crate) fn args_with<T>(
         &self,
         what: &str,
         read: impl Fn(&Raw<'_>) -> Result<T, ExpectedValue>,
@@ -202,7 +202,7 @@ impl<'a> Node<'a> {
     }
 
     /// One argument, read by a function.
-    pub(super) fn arg_with<T>(
+    pub(crate) fn arg_with<T>(
         &self,
         what: &str,
         read: impl Fn(&Raw<'_>) -> Result<T, ExpectedValue>,
@@ -213,7 +213,7 @@ impl<'a> Node<'a> {
     }
 
     /// The argument, which must be one of these words.
-    pub(super) fn choice<T: Copy>(&self, choices: &[(&str, T)]) -> Option<T> {
+    pub(crate) fn choice<T: Copy>(&self, choices: &[(&str, T)]) -> Option<T> {
         if self.arg_count() == 0 {
             let words: Vec<&str> = choices.iter().map(|(word, _)| *word).collect();
             self.arg::<String>(0, &format!("one of {}", words.join(", ")));
@@ -223,7 +223,7 @@ impl<'a> Node<'a> {
     }
 
     /// One property, read by a function.
-    pub(super) fn prop_with<T>(
+    pub(crate) fn prop_with<T>(
         &self,
         name: &'static str,
         read: impl Fn(&Raw<'_>) -> Result<T, ExpectedValue>,
@@ -234,29 +234,29 @@ impl<'a> Node<'a> {
     }
 
     /// How many arguments there are.
-    pub(super) fn arg_count(&self) -> usize {
+    pub(crate) fn arg_count(&self) -> usize {
         self.entries(|e| e.name().is_none()).count()
     }
 
     /// A property, if it is there. [`Node::finish`] reports a second one.
-    pub(super) fn prop<T: FromKdl>(&self, name: &'static str) -> Option<Spanned<T>> {
+    pub(crate) fn prop<T: FromKdl>(&self, name: &'static str) -> Option<Spanned<T>> {
         self.reads(name);
         let entry = self.entries(|e| e.name().is_some_and(|n| n.value() == name)).last()?;
         self.read(entry, &format!("`{name}`"))
     }
 
     /// The place of a property's value, valid or not.
-    pub(super) fn place_of(&self, name: &str) -> Option<Span> {
+    pub(crate) fn place_of(&self, name: &str) -> Option<Span> {
         self.entries(|e| e.name().is_some_and(|n| n.value() == name)).last().map(|entry| self.value_span(entry))
     }
 
     /// Whether a property is there, valid or not.
-    pub(super) fn has_prop(&self, name: &str) -> bool {
+    pub(crate) fn has_prop(&self, name: &str) -> bool {
         self.entries(|e| e.name().is_some_and(|n| n.value() == name)).next().is_some()
     }
 
     /// A property that must be there.
-    pub(super) fn need_prop<T: FromKdl>(&self, name: &'static str) -> Option<Spanned<T>> {
+    pub(crate) fn need_prop<T: FromKdl>(&self, name: &'static str) -> Option<Spanned<T>> {
         if !self.has_prop(name) {
             let node = self.name();
             let help = match T::WHAT {
@@ -272,17 +272,17 @@ impl<'a> Node<'a> {
     }
 
     /// A property that is `#true` or absent.
-    pub(super) fn flag(&self, name: &'static str) -> bool {
+    pub(crate) fn flag(&self, name: &'static str) -> bool {
         self.prop::<bool>(name).is_some_and(|value| value.value)
     }
 
     /// All properties with their names and the places of the names, for maps whose keys the operator chooses.
-    pub(super) fn props<T: FromKdl>(&self) -> Vec<(Spanned<String>, Spanned<T>)> {
+    pub(crate) fn props<T: FromKdl>(&self) -> Vec<(Spanned<String>, Spanned<T>)> {
         self.props_with(|_, raw| T::from_kdl(raw))
     }
 
     /// The same, read by a function that also gets the name: for types that a module declares.
-    pub(super) fn props_with<T>(
+    pub(crate) fn props_with<T>(
         &self,
         read: impl Fn(&str, &Raw<'_>) -> Result<T, ExpectedValue>,
     ) -> Vec<(Spanned<String>, Spanned<T>)> {
@@ -299,7 +299,7 @@ impl<'a> Node<'a> {
     }
 
     /// All child nodes in order.
-    pub(super) fn children(&self) -> Vec<Node<'a>> {
+    pub(crate) fn children(&self) -> Vec<Node<'a>> {
         self.body_read.set(true);
         let own = self.kdl.children().map(|block| (self.source, block));
         let blocks = own.into_iter().chain(self.joined.iter().copied());
@@ -308,13 +308,13 @@ impl<'a> Node<'a> {
     }
 
     /// The node's text in the file.
-    pub(super) fn text(&self) -> String {
+    pub(crate) fn text(&self) -> String {
         self.forgive();
         self.kdl.to_string().trim().trim_end_matches(';').trim_end().to_owned()
     }
 
     /// Whether the node has a block.
-    pub(super) fn has_block(&self) -> bool {
+    pub(crate) fn has_block(&self) -> bool {
         self.kdl.children().is_some()
     }
 
@@ -330,26 +330,26 @@ impl<'a> Node<'a> {
     }
 
     /// Reports that the node's own name is unknown here.
-    pub(super) fn unknown<'k>(&self, place: &str, known: impl IntoIterator<Item = &'k str>) {
+    pub(crate) fn unknown<'k>(&self, place: &str, known: impl IntoIterator<Item = &'k str>) {
         let known: Vec<&str> = known.into_iter().collect();
         let message = format!("`{}` is not known {place}", self.name());
         self.cx.report(unknown_name(message, self.name_span(), self.name(), &known));
     }
 
     /// The first argument when it is a text, without counting as read.
-    pub(super) fn peek_arg(&self) -> Option<&'a str> {
+    pub(crate) fn peek_arg(&self) -> Option<&'a str> {
         self.kdl.entries().iter().find(|entry| entry.name().is_none())?.value().as_string()
     }
 
     /// Marks everything as read, after a mistake that makes the rest meaningless.
-    pub(super) fn forgive(&self) {
+    pub(crate) fn forgive(&self) {
         self.args_read.set(usize::MAX);
         self.all_props_read.set(true);
         self.body_read.set(true);
     }
 
     /// Reports every argument, property and block that no decoder has read, and every property that is given twice.
-    pub(super) fn finish(&self) {
+    pub(crate) fn finish(&self) {
         let node = self.name();
         let read = self.args_read.get();
         for entry in self.entries(|e| e.name().is_none()).skip(read) {

@@ -1,8 +1,8 @@
 //! Reads the operator's files that parameters of type `files` name. A plan depends on their content.
 
-use super::Files;
-use super::files::{FileTree, utf8};
-use super::reader::Cx;
+use crate::config::Files;
+use crate::config::files::{FileTree, utf8};
+use crate::config::reader::Cx;
 use crate::diag::{Code, Diag, Spanned};
 use crate::model::{Module, ModuleName, Name, ParamType, Role, Value};
 use indexmap::IndexMap;
@@ -15,7 +15,7 @@ const MOST_FILES: usize = 200;
 
 /// In every parameter of type `files`, replaces the paths by the texts, by file name. Returns what was read, for the
 /// digest.
-pub(super) fn read(
+pub(crate) fn read(
     files: &dyn Files,
     tree: &FileTree,
     roles: &mut [Role],

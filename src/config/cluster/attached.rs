@@ -1,9 +1,9 @@
 //! Reads the files that parameters of type `file` name. In the roles, the text of a file replaces its path.
 
-use super::Files;
-use super::files::{FileTree, utf8};
-use super::modules::Library;
-use super::reader::Cx;
+use crate::config::Files;
+use crate::config::files::{FileTree, utf8};
+use crate::config::modules::Library;
+use crate::config::reader::Cx;
 use crate::diag::{Code, Diag, Span};
 use crate::model::{ParamType, Role, Value};
 use std::collections::BTreeMap;
@@ -14,7 +14,7 @@ const MOST_BYTES: u64 = 512 * 1024;
 const MOST_FILES: usize = 1_000;
 
 /// Replaces paths in the roles by texts. Returns the texts by path, for the digest.
-pub(super) fn read(
+pub(crate) fn read(
     roles: &mut [Role],
     library: &Library<'_>,
     tree: &FileTree,

@@ -9,7 +9,7 @@ use indexmap::IndexMap;
 use std::sync::Arc;
 
 /// Adds them to the declared versions. Where no tested version fits, the version stays missing.
-pub(super) fn add(cluster: &mut Cluster, modules: &IndexMap<ModuleName, Arc<Module>>) {
+pub(crate) fn add(cluster: &mut Cluster, modules: &IndexMap<ModuleName, Arc<Module>>) {
     let (mut defaults, mut of_roles) = (Vec::new(), Vec::new());
     for (name, module) in modules {
         if cluster.versions.contains_key(name) || !needs_version(module) {

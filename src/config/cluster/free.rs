@@ -1,14 +1,14 @@
 //! `config { … }` of a role: settings that the module does not name, for the service's own file.
 
-use super::reader::Node;
-use super::report::duplicate;
-use super::values::{Free, FromKdl};
+use crate::config::reader::Node;
+use crate::config::report::duplicate;
+use crate::config::values::{Free, FromKdl};
 use crate::diag::{Code, Diag, Span, Spanned};
 use crate::model::{FileFormat, FreeEntry, Module, Name, SecretRef, Value};
 use indexmap::IndexMap;
 
 /// Reads a block. `places` has the keys that earlier blocks set for the same hosts.
-pub(super) fn read(
+pub(crate) fn read(
     node: &Node<'_>,
     module: Option<&Module>,
     places: &mut IndexMap<String, Span>,

@@ -1,13 +1,13 @@
 //! Checks `allow` of `cluster`: each name must be a requirement of a module in use that es_cluster can set up.
 
-use super::reader::Cx;
-use super::report::suggest;
+use crate::config::reader::Cx;
+use crate::config::report::suggest;
 use crate::diag::{Code, Diag};
 use crate::model::{Cluster, Module, ModuleName, RequirementKind};
 use indexmap::IndexMap;
 use std::sync::Arc;
 
-pub(super) fn check(cluster: &Cluster, modules: &IndexMap<ModuleName, Arc<Module>>, broken: &[ModuleName], cx: &Cx) {
+pub(crate) fn check(cluster: &Cluster, modules: &IndexMap<ModuleName, Arc<Module>>, broken: &[ModuleName], cx: &Cx) {
     // A module with mistakes may have the requirement.
     if !broken.is_empty() {
         return;

@@ -4,16 +4,16 @@
 use super::continued;
 use super::folders;
 use super::free;
-use super::grammar::RESERVED;
 use super::hosts::{Hosts, bad_address, select};
 use super::named;
-use super::range;
-use super::reader::Node;
-use super::report::{duplicate, no_module, quoted, shown, unknown_name};
-use super::scalars::Path;
 use super::schedules;
-use super::typed;
-use super::values::{ExpectedValue, FromKdl, Raw};
+use crate::config::grammar::RESERVED;
+use crate::config::range;
+use crate::config::reader::Node;
+use crate::config::report::{duplicate, no_module, quoted, shown, unknown_name};
+use crate::config::scalars::Path;
+use crate::config::typed;
+use crate::config::values::{ExpectedValue, FromKdl, Raw};
 use crate::diag::{Code, Diag, Span, Spanned};
 use crate::model::{
     AdoptSpec, FreeEntry, HostName, Module, ModuleName, Name, NamedNode, Role, RoleFolders, RoleId, ServiceName,
@@ -28,9 +28,9 @@ const SCHEDULE: &str = "schedule";
 
 /// A role whose parameters are not read yet.
 #[derive(Debug)]
-pub(super) struct RoleDraft<'a> {
+pub(crate) struct RoleDraft<'a> {
     node: Node<'a>,
-    pub(super) role: Role,
+    pub(crate) role: Role,
 }
 
 /// A label, or the name of a service. It becomes part of names on the hosts.
@@ -58,7 +58,7 @@ impl FromKdl for Selector {
 const MOST_INSTANCES: usize = 100_000;
 
 /// First pass: names, hosts and modules.
-pub(super) fn drafts<'a>(
+pub(crate) fn drafts<'a>(
     sections: &[Node<'a>],
     hosts: &Hosts,
     modules: &[&str],
@@ -153,7 +153,7 @@ fn external(node: &Node<'_>) -> Vec<String> {
 impl RoleDraft<'_> {
     /// Second pass: parameters, overrides, free configuration, versions. `module` is `None` if it can't be read.
     /// `whole`: it has no mistakes, so a name that it lacks does not exist.
-    pub(super) fn finish(mut self, module: Option<&Module>, whole: bool, hosts: &Hosts, modules: &[&str]) -> Role {
+    pub(crate) fn finish(mut self, module: Option<&Module>, whole: bool, hosts: &Hosts, modules: &[&str]) -> Role {
         let children = self.node.children();
         self.node.finish();
         let (mut places, mut keys) = (IndexMap::new(), IndexMap::new());

@@ -1,11 +1,11 @@
 //! The sections of `cluster.kdl` that need no module: the cluster itself, versions, rollout, secrets.
 
-use super::body::Body;
-use super::grammar::FILE;
-use super::reader::Node;
-use super::report::{duplicate, no_module, shown};
-use super::scalars::{LoginName, Path};
 use super::ssh::ssh;
+use crate::config::body::Body;
+use crate::config::grammar::FILE;
+use crate::config::reader::Node;
+use crate::config::report::{duplicate, no_module, shown};
+use crate::config::scalars::{LoginName, Path};
 use crate::diag::{Code, Diag, Span, Spanned};
 use crate::model::{
     CanaryScope, ModuleName, Name, OnFailure, Rollout, SecretSource, SecretSpec, Share, SshOptions, SupervisorKind,
@@ -19,17 +19,17 @@ const DEFAULT_PREFIX: &str = "/opt/es_cluster";
 
 /// The section `cluster`.
 #[derive(Debug)]
-pub(super) struct ClusterSection {
-    pub(super) name: Option<Spanned<Name>>,
-    pub(super) prefix: String,
-    pub(super) user: Option<String>,
-    pub(super) supervisor: Option<Spanned<Name>>,
-    pub(super) boot: bool,
-    pub(super) ssh: SshOptions,
-    pub(super) allow: Vec<Spanned<String>>,
+pub(crate) struct ClusterSection {
+    pub(crate) name: Option<Spanned<Name>>,
+    pub(crate) prefix: String,
+    pub(crate) user: Option<String>,
+    pub(crate) supervisor: Option<Spanned<Name>>,
+    pub(crate) boot: bool,
+    pub(crate) ssh: SshOptions,
+    pub(crate) allow: Vec<Spanned<String>>,
 }
 
-pub(super) fn head(node: &Node<'_>) -> ClusterSection {
+pub(crate) fn head(node: &Node<'_>) -> ClusterSection {
     let name = node.arg_as::<Name>("the cluster's name");
     let before = node.cx.count();
     let mut body = node.body();
@@ -75,7 +75,7 @@ pub(super) fn head(node: &Node<'_>) -> ClusterSection {
 }
 
 /// The section `versions`. Every name must be an existing module. The flag is true if every line was understood.
-pub(super) fn versions(sections: &[Node<'_>], modules: &[&str]) -> (IndexMap<ModuleName, VersionSpec>, bool) {
+pub(crate) fn versions(sections: &[Node<'_>], modules: &[&str]) -> (IndexMap<ModuleName, VersionSpec>, bool) {
     let mut whole = true;
     let mut versions: IndexMap<ModuleName, VersionSpec> = IndexMap::new();
     let mut places: IndexMap<String, Span> = IndexMap::new();
@@ -123,7 +123,7 @@ pub(super) fn versions(sections: &[Node<'_>], modules: &[&str]) -> (IndexMap<Mod
 }
 
 /// The section `rollout`.
-pub(super) fn rollout(node: &Node<'_>) -> Rollout {
+pub(crate) fn rollout(node: &Node<'_>) -> Rollout {
     let mut rollout = Rollout::default();
     let mut body = node.body();
     if let Some(child) = body.one("canary") {
@@ -164,7 +164,7 @@ pub(super) fn rollout(node: &Node<'_>) -> Rollout {
 }
 
 /// The nodes `secret`, at the top of the file or in sections `secrets`.
-pub(super) fn secrets(alone: Vec<Node<'_>>, sections: &[Node<'_>]) -> IndexMap<String, SecretSpec> {
+pub(crate) fn secrets(alone: Vec<Node<'_>>, sections: &[Node<'_>]) -> IndexMap<String, SecretSpec> {
     let mut secrets: IndexMap<String, SecretSpec> = IndexMap::new();
     for child in alone.into_iter().chain(sections.iter().flat_map(|node| node.body().rest())) {
         let name = child.arg_as::<Name>("the secret's name");
@@ -225,12 +225,12 @@ fn secret_source(node: &Node<'_>, from: &Spanned<String>, words: Vec<Spanned<Str
 }
 
 /// The nodes at the top of the file, by name.
-pub(super) fn sections(nodes: Vec<Node<'_>>) -> Body<'_> {
+pub(crate) fn sections(nodes: Vec<Node<'_>>) -> Body<'_> {
     Body::new(nodes, &FILE, "at the top of the file")
 }
 
 /// The mistake of a missing section.
-pub(super) fn no_section(path: &str, name: &str) -> Diag {
+pub(crate) fn no_section(path: &str, name: &str) -> Diag {
     let example = match name {
         "cluster" => "cluster \"logs\" { … }",
         _ => "roles { … }",

@@ -1,16 +1,16 @@
 //! Nodes of a role that have names of their own, for parameters of type `named`: `listener "clients" port=9094`.
 
-use super::module::snake;
-use super::reader::Node;
-use super::report::{duplicate, unknown_name};
-use super::typed;
-use super::values::{Free, FromKdl, Raw};
+use crate::config::module::snake;
+use crate::config::reader::Node;
+use crate::config::report::{duplicate, unknown_name};
+use crate::config::typed;
+use crate::config::values::{Free, FromKdl, Raw};
 use crate::diag::{Code, Diag, Span, Spanned};
 use crate::model::{Module, Name, NamedNode, NamedNodes, Param, ParamType, Value};
 use indexmap::IndexMap;
 
 /// The parameter of type `named` that a node of a role is about.
-pub(super) fn param_of<'m>(node: &Node<'_>, module: Option<&'m Module>) -> Option<(&'m Name, &'m NamedNodes)> {
+pub(crate) fn param_of<'m>(node: &Node<'_>, module: Option<&'m Module>) -> Option<(&'m Name, &'m NamedNodes)> {
     let (name, param) = module?.params.iter().find(|(name, _)| name.as_str() == node.name())?;
     match &param.kind {
         ParamType::Named(nodes) => Some((name, nodes)),
@@ -19,7 +19,7 @@ pub(super) fn param_of<'m>(node: &Node<'_>, module: Option<&'m Module>) -> Optio
 }
 
 /// Reads a node. `places` has the nodes that were read before for the same hosts.
-pub(super) fn read(
+pub(crate) fn read(
     node: &Node<'_>,
     param: &Name,
     nodes: &NamedNodes,
@@ -68,7 +68,7 @@ pub(super) fn read(
 }
 
 /// A node without properties, as templates see it.
-pub(super) fn by_default(name: &str, nodes: &NamedNodes) -> IndexMap<String, Value> {
+pub(crate) fn by_default(name: &str, nodes: &NamedNodes) -> IndexMap<String, Value> {
     let value = |param: &Param| param.default.clone().unwrap_or(Value::Null);
     let props = nodes.props.iter().map(|(key, param)| (snake(key.as_str()), value(param)));
     [(NamedNodes::NAME.to_owned(), Value::Text(name.to_owned()))].into_iter().chain(props).collect()

@@ -2,8 +2,8 @@
 
 use super::merge::{node_of_port, params_of, place_of, version_of};
 use super::ports::ports_of;
-use super::reader::Cx;
-use super::report::{quoted, suggest};
+use crate::config::reader::Cx;
+use crate::config::report::{quoted, suggest};
 use crate::diag::{Code, Diag, Span};
 use crate::model::{Cluster, Conflict, HostName, Module, ModuleName, Name, NamedNode, Role, RoleId};
 use indexmap::IndexMap;
@@ -12,7 +12,7 @@ use std::sync::Arc;
 
 /// Runs all checks. Returns warnings and conflicts. `all_versions`: every line of `versions` was understood, so a
 /// version that it lacks is missing.
-pub(super) fn check(
+pub(crate) fn check(
     cluster: &Cluster,
     modules: &IndexMap<ModuleName, Arc<Module>>,
     broken: &[ModuleName],
@@ -66,7 +66,7 @@ fn required(role: &Role, module: &Module, cx: &Cx) {
             continue;
         }
         let message = format!("`{}` needs the parameter `{name}`", role.id);
-        let what = super::typed::what(&param.kind);
+        let what = crate::config::typed::what(&param.kind);
         let diag = Diag::at(Code::Missing, role.span, message)
             .label(format!("`{name}` is not set"))
             .help(format!("add `{name} …` with {what}"))

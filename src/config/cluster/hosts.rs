@@ -1,12 +1,12 @@
 //! The section `hosts`, and the selectors that pick from it.
 
-use super::body::Body;
-use super::range::{self, MOST_HOSTS};
-use super::reader::{Cx, Node};
-use super::report::{duplicate, listed, quoted, shown, suggest};
-use super::scalars::Path;
 use super::ssh::ssh;
-use super::values::{ExpectedValue, FromKdl, Raw};
+use crate::config::body::Body;
+use crate::config::range::{self, MOST_HOSTS};
+use crate::config::reader::{Cx, Node};
+use crate::config::report::{duplicate, listed, quoted, shown, suggest};
+use crate::config::scalars::Path;
+use crate::config::values::{ExpectedValue, FromKdl, Raw};
 use crate::diag::{Code, Diag, Span, Spanned, nearest};
 use crate::model::{HostName, HostSpec, SshOptions, TransportKind};
 use core::net::IpAddr;
@@ -14,15 +14,15 @@ use indexmap::IndexMap;
 
 /// The hosts of the file.
 #[derive(Debug, Default)]
-pub(super) struct Hosts {
-    pub(super) all: IndexMap<HostName, HostSpec>,
+pub(crate) struct Hosts {
+    pub(crate) all: IndexMap<HostName, HostSpec>,
     /// Every host was understood, so a name that `all` lacks does not exist.
-    pub(super) whole: bool,
+    pub(crate) whole: bool,
 }
 
 impl Hosts {
     /// Reads the section. `cluster` is the cluster's name, for the folders of sandbox hosts.
-    pub(super) fn read(sections: &[Node<'_>], cluster: &str) -> Self {
+    pub(crate) fn read(sections: &[Node<'_>], cluster: &str) -> Self {
         let mut hosts = Self { all: IndexMap::new(), whole: true };
         let mut addresses = Addresses::new();
         let mut folders = Addresses::new();
@@ -125,7 +125,7 @@ fn expanded(node: &Node<'_>, cluster: &str) -> Option<Vec<HostSpec>> {
     let span = node.name_span();
     let address = node.need_prop::<Address>("address").map(|address| address.map(|address| address.0));
     let transport = node.prop_with("transport", |raw| {
-        super::values::one_of(raw, &[("ssh", TransportKind::Ssh), ("local", TransportKind::Local)])
+        crate::config::values::one_of(raw, &[("ssh", TransportKind::Ssh), ("local", TransportKind::Local)])
     });
     let transport = transport.map_or(TransportKind::Ssh, |transport| transport.value);
     let prefix = node.prop::<Path>("prefix");
@@ -251,7 +251,7 @@ impl FromKdl for Label {
 }
 
 /// Checks an address. Returns what was expected if it is wrong.
-pub(super) fn bad_address(text: &str, transport: TransportKind) -> Option<ExpectedValue> {
+pub(crate) fn bad_address(text: &str, transport: TransportKind) -> Option<ExpectedValue> {
     let parsed = text.parse::<IpAddr>();
     if transport == TransportKind::Local {
         let help = "a sandbox host has its own loopback address, such as \"127.0.0.11\"";
@@ -280,7 +280,7 @@ pub(super) fn bad_address(text: &str, transport: TransportKind) -> Option<Expect
 }
 
 /// The hosts of a selector (names, ranges, `label:key=value`), each once, in the order of the selector.
-pub(super) fn select(selector: &Spanned<String>, hosts: &Hosts, cx: &Cx) -> Vec<Spanned<HostName>> {
+pub(crate) fn select(selector: &Spanned<String>, hosts: &Hosts, cx: &Cx) -> Vec<Spanned<HostName>> {
     let mut picked: IndexMap<HostName, Spanned<HostName>> = IndexMap::new();
     if range::parts(selector).is_empty() {
         let diag = Diag::at(Code::Missing, selector.span, "no host is named")

@@ -1,9 +1,9 @@
 //! `schedule` in a role, and the role that runs scheduled jobs on their hosts.
 
-use super::modules::Library;
-use super::reader::{Cx, Node};
-use super::report::{duplicate, no_module, shown, suggest};
-use super::scalars::TimeOfDay;
+use crate::config::modules::Library;
+use crate::config::reader::{Cx, Node};
+use crate::config::report::{duplicate, no_module, shown, suggest};
+use crate::config::scalars::TimeOfDay;
 use crate::diag::{Code, Diag, Sources, Span, Spanned, nearest};
 use crate::model::{HostName, JobSchedule, Module, ModuleName, Name, Role, RoleId, ScheduleTimes, ServiceName};
 use indexmap::{IndexMap, IndexSet};
@@ -16,7 +16,7 @@ const START_WITHIN: Duration = Duration::from_hours(1);
 const UTC: &str = "UTC";
 
 /// Reads `schedule "delete" at="02:17" timezone="Europe/Berlin"`.
-pub(super) fn read(node: &Node<'_>, module: Option<&Module>) -> Option<JobSchedule> {
+pub(crate) fn read(node: &Node<'_>, module: Option<&Module>) -> Option<JobSchedule> {
     let job =
         node.arg_as::<Name>("a job of the role").filter(|job| module.is_some_and(|module| runs(node, module, job)));
     let at = node.prop::<TimeOfDay>("at");
@@ -111,7 +111,7 @@ fn once(role: &Role, cx: &Cx) {
 }
 
 /// Places the scheduler on the hosts of all roles that have a schedule.
-pub(super) fn add_scheduler(roles: &mut Vec<Role>, library: &mut Library<'_>, cx: &Cx, sources: &mut Sources) {
+pub(crate) fn add_scheduler(roles: &mut Vec<Role>, library: &mut Library<'_>, cx: &Cx, sources: &mut Sources) {
     let with_schedule = roles.iter().filter(|role| !role.schedules.is_empty());
     with_schedule.clone().for_each(|role| once(role, cx));
     let Some(first) = with_schedule.clone().flat_map(|role| &role.schedules).map(|schedule| schedule.span).next()

@@ -1,14 +1,14 @@
 //! The node `ssh`: of the cluster, or of one host.
 
-use super::reader::Node;
-use super::scalars::{FileName, Jumps, LoginName};
-use super::values::Port;
+use crate::config::reader::Node;
+use crate::config::scalars::{FileName, Jumps, LoginName};
+use crate::config::values::Port;
 use crate::diag::{Code, Diag};
 use crate::model::SshOptions;
 use std::time::Duration;
 
 /// Reads the node.
-pub(super) fn ssh(node: &Node<'_>) -> SshOptions {
+pub(crate) fn ssh(node: &Node<'_>) -> SshOptions {
     let connect = node.prop::<Duration>("connect-timeout");
     if let Some(zero) = connect.as_ref().filter(|limit| limit.value.is_zero()) {
         let diag = Diag::at(Code::WrongType, zero.span, "`connect-timeout` can't be 0");

@@ -1,7 +1,7 @@
 //! Checks that all needed versions are declared, and that they work together.
 
 use super::merge::{PlacedVersion, place_of_version};
-use super::reader::Cx;
+use crate::config::reader::Cx;
 use crate::diag::{Code, Diag, Sources, Span};
 use crate::expr::{self, ExprError};
 use crate::model::{
@@ -20,22 +20,22 @@ type VersionModules = IndexMap<ModuleName, Arc<Module>>;
 
 /// Findings that do not make the file invalid.
 #[derive(Debug, Default)]
-pub(super) struct Checked {
+pub(crate) struct Checked {
     /// Pairs of versions that our tests prove, but the vendor does not support.
-    pub(super) warnings: Vec<Diag>,
+    pub(crate) warnings: Vec<Diag>,
     /// Conflicts, for which a plan is refused.
-    pub(super) conflicts: Vec<Conflict>,
+    pub(crate) conflicts: Vec<Conflict>,
 }
 
 impl Checked {
-    pub(super) fn conflict(&mut self, module: &Module, rule: &str, with: &ModuleName, diag: Diag) {
+    pub(crate) fn conflict(&mut self, module: &Module, rule: &str, with: &ModuleName, diag: Diag) {
         let between = vec![module.name.value.clone(), with.clone()];
         self.conflicts.push(Conflict { name: module.rule(rule), between, diag });
     }
 }
 
 /// Checks all roles.
-pub(super) fn check(cluster: &Cluster, modules: &VersionModules, broken: &[ModuleName], cx: &Cx) -> Checked {
+pub(crate) fn check(cluster: &Cluster, modules: &VersionModules, broken: &[ModuleName], cx: &Cx) -> Checked {
     let mut checked = Checked::default();
     // Many roles share few pairs of versions. Each pair is checked once.
     let mut judged: BTreeSet<(&ModuleName, &str, &ModuleName, &str)> = BTreeSet::new();
@@ -66,7 +66,7 @@ pub(super) fn check(cluster: &Cluster, modules: &VersionModules, broken: &[Modul
 }
 
 /// The conflicts, and the places of the versions as lines and columns.
-pub(super) fn declared(cluster: &Cluster, conflicts: Vec<Conflict>, sources: &Sources) -> FileConflicts {
+pub(crate) fn declared(cluster: &Cluster, conflicts: Vec<Conflict>, sources: &Sources) -> FileConflicts {
     let shown = |conflict: Conflict| Conflict { diag: conflict.diag.with_sources(sources), ..conflict };
     let place = |role: &Role| {
         let span = place_of_version(cluster, role, &role.module.value)?.span;
@@ -77,13 +77,13 @@ pub(super) fn declared(cluster: &Cluster, conflicts: Vec<Conflict>, sources: &So
 }
 
 /// Whether the file must declare a version of a module's software: not if the host must already have it.
-pub(super) fn needs_version(module: &Module) -> bool {
+pub(crate) fn needs_version(module: &Module) -> bool {
     let fetched = |kind: &SourceKind| !matches!(kind, SourceKind::System { .. });
     module.artifact.as_ref().is_some_and(|artifact| artifact.sources.iter().any(|source| fetched(&source.kind)))
 }
 
 /// Reports modules in use that have no version and need one, each once.
-pub(super) fn missing(cluster: &Cluster, modules: &VersionModules, broken: &[ModuleName], cx: &Cx) {
+pub(crate) fn missing(cluster: &Cluster, modules: &VersionModules, broken: &[ModuleName], cx: &Cx) {
     let mut seen: Vec<&ModuleName> = Vec::new();
     for role in cluster.roles.iter().chain(&cluster.external) {
         let Some(module) = modules.get(&role.module.value).filter(|module| !broken.contains(&module.name.value)) else {
@@ -135,7 +135,7 @@ fn applying_row<'r>(
 }
 
 /// Whether a version of the module works with a version of the required one.
-pub(super) fn accepts(rows: &[RequirementRow], version: &Version, other: &Version) -> bool {
+pub(crate) fn accepts(rows: &[RequirementRow], version: &Version, other: &Version) -> bool {
     let is_listed =
         |row: &RequirementRow| row.supported.iter().chain(&row.proven).any(|prefix| other.starts_with(prefix));
     rows.is_empty() || matches!(applying_row(rows, version), Ok(Some(row)) if is_listed(row))

@@ -1,8 +1,8 @@
 //! The nodes `accept`: manual changes of files on hosts, accepted until a date.
 
 use super::hosts::{Hosts, select};
-use super::reader::{Cx, Node};
-use super::report::{duplicate, quoted, shown, suggest};
+use crate::config::reader::{Cx, Node};
+use crate::config::report::{duplicate, quoted, shown, suggest};
 use crate::diag::{Code, Diag, Diagnostics, Span};
 use crate::model::{AcceptedEdit, Cluster, HostName, Role};
 use std::collections::BTreeMap;
@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 const EXAMPLE: &str = "accept \"ROLE\" \"FILE\" on=\"node2\" until=\"2026-12-31\" reason=\"…\"";
 
 /// Reads the nodes. [`check`] finds out whether their roles exist.
-pub(super) fn read(nodes: &[Node<'_>], hosts: &Hosts) -> Vec<AcceptedEdit> {
+pub(crate) fn read(nodes: &[Node<'_>], hosts: &Hosts) -> Vec<AcceptedEdit> {
     let mut all = Vec::new();
     for node in nodes {
         let role = node.arg::<String>(0, "the role");
@@ -41,7 +41,7 @@ pub(super) fn read(nodes: &[Node<'_>], hosts: &Hosts) -> Vec<AcceptedEdit> {
 }
 
 /// Checks that the roles exist and run on the hosts, and that no change is accepted twice.
-pub(super) fn check(cluster: &Cluster, cx: &Cx) {
+pub(crate) fn check(cluster: &Cluster, cx: &Cx) {
     let known: Vec<&str> = cluster.roles.iter().map(|role| role.id.as_str()).collect();
     let mut first: BTreeMap<(&str, &HostName, &str), Span> = BTreeMap::new();
     for accepted in &cluster.accepted {

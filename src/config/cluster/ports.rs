@@ -1,7 +1,7 @@
 //! The ports that an instance listens on, which follow from its parameters.
 
-use super::module::snake;
 use super::named;
+use crate::config::module::snake;
 use crate::expr::Context;
 use crate::model::{Expr, Module, Name, NamedNodes, Param, ParamType, Value, Version};
 use indexmap::IndexMap;

@@ -1,8 +1,8 @@
 //! Keys of free `config { … }` that a module refuses in some versions.
 
 use super::merge::{PlacedVersion, place_of_version};
-use super::reader::Cx;
 use super::versions::Checked;
+use crate::config::reader::Cx;
 use crate::diag::{Code, Diag};
 use crate::expr;
 use crate::model::{Cluster, FreeEntry, Module, ModuleName, RefusedKeys, Role};
@@ -11,7 +11,7 @@ use serde_json::json;
 use std::sync::Arc;
 
 /// Adds a conflict for each refused key, once for each role.
-pub(super) fn check(
+pub(crate) fn check(
     cluster: &Cluster,
     modules: &IndexMap<ModuleName, Arc<Module>>,
     broken: &[ModuleName],

@@ -1,9 +1,9 @@
 //! `data` and `log` in a role: folders on the disks of its hosts. No two instances share one.
 
-use super::reader::{Cx, Node};
-use super::report::duplicate;
-use super::scalars;
-use super::scalars::Path;
+use crate::config::reader::{Cx, Node};
+use crate::config::report::duplicate;
+use crate::config::scalars;
+use crate::config::scalars::Path;
 use crate::diag::{Code, Diag, Span, Spanned};
 use crate::model::{Cluster, HostSpec, Module, ModuleName, Role, RoleFolders, TransportKind, Value};
 use indexmap::IndexMap;
@@ -11,8 +11,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// Words in a role. If the module has a parameter with the same name, the word means the parameter.
-pub(super) const DATA: &str = "data";
-pub(super) const LOG: &str = "log";
+pub(crate) const DATA: &str = "data";
+pub(crate) const LOG: &str = "log";
 
 /// Whether a role can use this folder: its path must be absolute, without blanks or quotes.
 pub fn is_folder(path: &str) -> bool {
@@ -20,7 +20,7 @@ pub fn is_folder(path: &str) -> bool {
 }
 
 /// Reads `data "/data1/es" "/data2/es"` or `log "/var/log/es"`.
-pub(super) fn read(node: &Node<'_>, module: &Module, folders: &mut RoleFolders, places: &mut IndexMap<String, Span>) {
+pub(crate) fn read(node: &Node<'_>, module: &Module, folders: &mut RoleFolders, places: &mut IndexMap<String, Span>) {
     let mut paths = node.args::<Path>(0, "a folder").into_iter().map(|path| path.map(|path| path.0));
     if node.name() == LOG {
         folders.log = paths.next();
@@ -71,7 +71,7 @@ fn overlap(one: &str, other: &str) -> bool {
 }
 
 /// Checks the folders of all instances.
-pub(super) fn check(cluster: &Cluster, modules: &IndexMap<ModuleName, Arc<Module>>, cx: &Cx) {
+pub(crate) fn check(cluster: &Cluster, modules: &IndexMap<ModuleName, Arc<Module>>, cx: &Cx) {
     // Sandbox hosts share the disks of this machine.
     let mut machines: BTreeMap<&str, Vec<InstanceFolder>> = BTreeMap::new();
     for role in &cluster.roles {

@@ -60,6 +60,69 @@ fn a_named_expression_is_evaluated_only_where_it_is_needed() {
     Context::new(&json!({ "status": 200 })).eval_bool(&until).expect_err("no rows");
 }
 
+/// The value of a condition that is read with these nodes, for an answer with this body.
+fn evaluated(nodes: &str, expression: &str, body: &serde_json::Value) -> Result<serde_json::Value, String> {
+    let module = module(&format!("{nodes}\nready {{ http \"GET\" \"/\" until=\"{expression}\"; }}"));
+    let until = module.ready.and_then(|gate| gate.probes[0].until.clone()).expect("a condition").0;
+    Context::new(&json!({ "body": body, "port": 10 })).eval(&until).map_err(|error| error.message)
+}
+
+#[test]
+fn a_named_expression_takes_arguments() {
+    let lets = "let \"plus(a, b)\" \"a + b\"\nlet \"twice(a)\" \"plus(a, a) + port - port\"";
+    assert_eq!(evaluated(lets, "twice(body + 1) * plus(twice(1), port)", &json!(2)), Ok(json!(72)));
+}
+
+#[test]
+fn a_named_expression_is_applied_to_each_row() {
+    let lets = r#"
+        let "is-large(number)" "number > port"
+        let "large-ones(row)" "row.sizes | where(is_large)"
+        let "named(row)" "row.name ~ '}}' ~ large_ones(row) | length"
+    "#;
+    let rows = json!([{ "name": "a", "sizes": [11, 12] }, { "name": "b", "sizes": [3] }]);
+    assert_eq!(evaluated(lets, "body | where(large_ones) | each(named) | listed", &rows), Ok(json!("a}}2")));
+    assert_eq!(
+        evaluated(lets, "(body | each(large_ones) | flatten, named(body[1]))", &rows),
+        Ok(json!([[11, 12], "b}}0"]))
+    );
+    for damaged in [json!(null), json!({ "error": "down" }), json!([{ "name": "a" }])] {
+        evaluated(lets, "body | where(large_ones) | each(named)", &damaged)
+            .expect_err("missing data must not look safe");
+    }
+}
+
+#[test]
+fn work_in_rows_counts_for_the_whole_expression() {
+    let lets = "let \"inner(b)\" \"b > 0\"\nlet \"outer(a)\" \"body | where(inner) | length > a\"";
+    let rows: Vec<u32> = (0..2000).collect();
+    let error = evaluated(lets, "body | where(outer)", &json!(rows)).expect_err("four million rows");
+    assert!(error.contains("takes too long"), "{error}");
+}
+
+#[test]
+fn mistakes_in_parameters_and_exports_are_found_when_the_module_is_read() {
+    let uses = "uses \"other\" \"log\"\n";
+    for (nodes, expected) in [
+        ("let \"f(a, a)\" \"a\"".to_owned(), "this is not a name with parameters"),
+        ("let \"f(port)\" \"port\"\nvotes \"f(1)\"".to_owned(), "`port` is already a parameter of the module"),
+        ("let \"f(a)\" \"1\"\nvotes \"f(1)\"".to_owned(), "`f` does not use its parameter `a`"),
+        ("let \"f(a)\" \"a\"\nvotes \"f(1, 2)\"".to_owned(), "`f` is called as f(a)"),
+        ("let g \"row\"\nlet \"f(row)\" \"g + row\"\nvotes \"f(1)\"".to_owned(), "which is also its parameter"),
+        ("uses \"port\" \"log\"".to_owned(), "`port` is already a parameter"),
+        ("uses \"other\" \"lag\"".to_owned(), "`lag`"),
+        (format!("{uses}votes \"other.adresses\""), "a service exports no `adresses`"),
+        (format!("{uses}votes \"other.endpoints[0].prot\""), "an endpoint exports no `prot`"),
+        (
+            format!("{uses}tier \"{{% for one in other.preferred %}}{{{{ one.uri }}}}{{% endfor %}}\""),
+            "an endpoint exports no `uri`",
+        ),
+    ] {
+        let found = places(&nodes);
+        assert!(matches!(&found[..], [(message, _)] if message.contains(expected)), "{nodes}: {found:?}");
+    }
+}
+
 #[test]
 fn a_failed_none_of_rule_names_the_first_five_matching_rows() {
     let module = module(

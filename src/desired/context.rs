@@ -43,7 +43,10 @@ pub(super) struct Secrets {
     pub(super) each: Vec<(Json, Digest)>,
 }
 
-pub(super) fn secrets(params: &IndexMap<Name, Value>, secrets: &IndexMap<String, Secret>) -> Secrets {
+pub(super) fn secrets<'a>(
+    params: impl Iterator<Item = (&'a Name, &'a Value)>,
+    secrets: &IndexMap<String, Secret>,
+) -> Secrets {
     let mut each = Vec::new();
     let mut open = Some(Map::new());
     for (name, value) in params {

@@ -36,14 +36,15 @@ pub(super) fn all(
         names
     };
     let mut jobs = Vec::new();
-    let mut service_contexts = ServiceContexts::new(neighbours);
-    for draft in drafts.values().filter(|draft| draft.sound) {
+    let mut service_contexts = ServiceContexts::new(declaration.cluster, neighbours);
+    for draft in drafts.values().filter(|draft| draft.sound && !draft.module.jobs.is_empty()) {
+        let Some(names) = service_contexts.of(draft, mistakes) else { continue };
         let mut refused = false;
         for (name, spec) in &draft.module.jobs {
             let needs = spec.needs.iter().flat_map(|need| services(&need.value)).collect();
             let watched = Watched::new(draft.own_names().into_iter().chain([neighbours.peers(draft)]));
-            let context = watched.over(&draft.common.context(declaration.cluster).and(service_contexts.of(draft)));
-            let secrets = context::secrets(&draft.common.params, secrets);
+            let context = watched.over(&names.context);
+            let secrets = context::secrets(draft.common.params.iter().chain(&names.accounts), secrets);
             let subject = format!("{}, job {name}", draft.id);
             let mut renderer = Renderer::new(&context, Some(&secrets), subject, mistakes);
             // A module with a process is refused with its instances.

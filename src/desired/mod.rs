@@ -8,6 +8,7 @@ mod description;
 mod disks;
 mod draft;
 mod expand;
+mod exports;
 mod file;
 mod files;
 mod free;
@@ -33,6 +34,7 @@ mod supervisor;
 mod systemd;
 #[cfg(test)]
 mod tests;
+mod used_services;
 
 pub use about::About;
 pub use adoption::HandStartedProcess;

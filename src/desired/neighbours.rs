@@ -1,8 +1,12 @@
-//! The instances that the templates of other instances see: `service`, `services` and `peers`.
+//! The instances that the templates of other instances see: `service`, `services`, `peers`, and the
+//! services of `uses`.
 
 use super::context::{params_for_others, snake};
-use super::draft::{DraftModules, InstanceDraft};
-use crate::config::{params_of, ports_of, version_of, with_nodes_of_ports};
+use super::draft::{Declaration, InstanceDraft};
+use super::exports::{EndpointWithAccount, Exporter};
+use super::used_services::{Providers, UsedNames};
+use crate::config::{params_of, ports_of, template_params, version_of, with_nodes_of_ports};
+use crate::diag::Diagnostics;
 use crate::expr::{self, Context, SharedValue};
 use crate::model::{Cluster, FileContent, InstanceId, Module, ModuleName, ParamType, ServiceName, Version};
 use serde_json::json;
@@ -16,6 +20,7 @@ pub(super) struct Neighbours {
     /// Instances by module, in snake case.
     modules: BTreeMap<String, SharedValue>,
     services: BTreeMap<ServiceName, ServiceValues>,
+    providers: Providers,
     none: SharedValue,
 }
 
@@ -27,23 +32,27 @@ struct ServiceValues {
 }
 
 impl Neighbours {
-    /// The drafts are sorted. `external` are instances that es_cluster does not manage.
+    /// The drafts are sorted.
     pub(super) fn of<'a>(
+        declaration: Declaration<'_>,
         drafts: impl Iterator<Item = &'a InstanceDraft<'a>>,
-        external: Vec<(ModuleName, SharedValue)>,
+        mistakes: &mut Diagnostics,
     ) -> Self {
+        let mut providers = Providers::default();
         let mut places = BTreeMap::new();
         let mut modules: BTreeMap<String, Vec<SharedValue>> = BTreeMap::new();
         let mut services: BTreeMap<ServiceName, ServiceMembers> = BTreeMap::new();
         for draft in drafts {
-            let entry = entry(draft);
+            let endpoints = endpoints(declaration.cluster, draft, mistakes);
+            let entry = entry(draft, &endpoints);
+            providers.add(&draft.module.name.value, &draft.role.service, endpoints);
             let of_module = modules.entry(snake(draft.module.name.as_str())).or_default();
             of_module.extend(serves_clients(draft).then(|| entry.clone()));
             let members = services.entry(draft.role.service.clone()).or_default();
             places.insert(draft.id.clone(), members.all.len());
             members.add(draft, entry);
         }
-        for (module, entry) in external {
+        for (module, entry) in external(declaration, &mut providers, mistakes) {
             modules.entry(snake(module.as_str())).or_default().push(entry);
         }
         let services = services.into_iter().map(|(name, members)| {
@@ -54,6 +63,7 @@ impl Neighbours {
             places,
             modules: modules.into_iter().map(|(name, entries)| (name, SharedValue::list(entries))).collect(),
             services: services.collect(),
+            providers,
             none: SharedValue::list([]),
         }
     }
@@ -117,53 +127,102 @@ impl ServiceValues {
 
 /// An entry of `service.instances` and of `services.NAME`. Its parameters are in `params`, and also beside it unless
 /// another value has the same name.
-fn entry(draft: &InstanceDraft<'_>) -> SharedValue {
+fn entry(draft: &InstanceDraft<'_>, endpoints: &[EndpointWithAccount]) -> SharedValue {
     let own = json!({
         "name": draft.id.to_string(), "host": draft.id.host.as_str(), "address": draft.host.address.as_str(),
         "ordinal": draft.ordinal, "role": draft.id.role.as_str(), "label": draft.role.label, "tier": draft.tier,
         "version": draft.common.own.version.as_str(), "votes": draft.votes,
         "service_name": draft.role.service.as_str(),
     });
-    SharedValue::merged([draft.common.params_for_others.clone(), SharedValue::new(&own)])
+    SharedValue::merged([first_endpoint(endpoints), draft.common.params_for_others.clone(), SharedValue::new(&own)])
 }
 
-/// The instances that es_cluster does not manage, as templates see them, each with its module.
-pub(super) fn external(cluster: &Cluster, modules: &DraftModules) -> Vec<(ModuleName, SharedValue)> {
+/// `exports` in an entry.
+fn first_endpoint(endpoints: &[EndpointWithAccount]) -> SharedValue {
+    SharedValue::new(&json!({ "exports": endpoints.first().map(|first| &first.endpoint) }))
+}
+
+fn endpoints(cluster: &Cluster, draft: &InstanceDraft<'_>, mistakes: &mut Diagnostics) -> Vec<EndpointWithAccount> {
+    if !draft.sound || !serves_clients(draft) {
+        return Vec::new();
+    }
+    let exporter = Exporter {
+        module: draft.module,
+        params: &draft.common.params,
+        context: draft.common.context(cluster).and(&Context::of(draft.own_names())),
+        name: draft.id.to_string(),
+        host: draft.id.host.as_str(),
+        address: draft.host.address.as_str(),
+        ordinal: draft.ordinal,
+        version: Some(draft.common.own.version.as_str()),
+    };
+    exporter.endpoints(mistakes)
+}
+
+/// The instances that es_cluster does not manage, as templates see them, each with its module. Adds them to `providers`.
+fn external(
+    Declaration { cluster, modules, .. }: Declaration<'_>,
+    providers: &mut Providers,
+    mistakes: &mut Diagnostics,
+) -> Vec<(ModuleName, SharedValue)> {
     let mut entries = Vec::new();
     for role in &cluster.external {
-        let name = &role.module.value;
-        let Some(module) = modules.get(name) else { continue };
-        let version = version_of(cluster, role, name);
+        let Some(module) = modules.get(&role.module.value) else { continue };
+        let version = version_of(cluster, role, &role.module.value);
         let params = params_of(role, None, module);
         let ports = ports_of(module, &params, version);
-        let params = params_for_others(&with_nodes_of_ports(module, params, &ports));
-        for (number, address) in role.external.iter().enumerate() {
+        let params = with_nodes_of_ports(module, params, &ports);
+        let version = version.map(Version::as_str);
+        let common = Context::new(&template_params(&params).into());
+        let for_others = params_for_others(&params);
+        for (ordinal, address) in (1..).zip(&role.external) {
+            let name = format!("{}@{address}", role.id);
             let own = json!({
-                "name": format!("{}@{address}", role.id), "host": address, "address": address, "ordinal": number + 1,
-                "role": role.id.as_str(), "label": role.label, "tier": "",
-                "version": version.map(Version::as_str), "votes": false, "service_name": role.service.as_str(),
+                "name": name, "host": address, "address": address, "ordinal": ordinal, "role": role.id.as_str(),
+                "label": role.label, "tier": "", "version": version, "votes": false,
+                "service_name": role.service.as_str(),
             });
-            entries.push((name.clone(), SharedValue::merged([params.clone(), SharedValue::new(&own)])));
+            let context = common.with(&json!({
+                "cluster": { "name": cluster.name.as_str() }, "version": version, "instance": own,
+                "host": { "name": address, "address": address, "number": ordinal, "labels": {} },
+            }));
+            let (params, ordinal) = (&params, Some(ordinal));
+            let exporter = Exporter { module, params, context, name, host: address, address, ordinal, version };
+            let endpoints = exporter.endpoints(mistakes);
+            let entry = SharedValue::merged([first_endpoint(&endpoints), for_others.clone(), SharedValue::new(&own)]);
+            entries.push((role.module.value.clone(), entry));
+            providers.add(&role.module.value, &role.service, endpoints);
         }
     }
     entries
 }
 
-/// `service` and `services` for the templates of each module in each service. They are made once.
+/// The names in the templates of a role that describe other instances. They are made once.
 pub(super) struct ServiceContexts<'a> {
+    cluster: &'a Cluster,
     neighbours: &'a Neighbours,
-    made: BTreeMap<(&'a ServiceName, &'a ModuleName), Context>,
+    /// `service` and `services`, for each module in each service.
+    of_services: BTreeMap<(&'a ServiceName, &'a ModuleName), Context>,
+    /// All names, by the number of a [`super::draft::RoleCommon`].
+    of_roles: BTreeMap<usize, Option<UsedNames>>,
 }
 
 impl<'a> ServiceContexts<'a> {
-    pub(super) const fn new(neighbours: &'a Neighbours) -> Self {
-        Self { neighbours, made: BTreeMap::new() }
+    pub(super) const fn new(cluster: &'a Cluster, neighbours: &'a Neighbours) -> Self {
+        Self { cluster, neighbours, of_services: BTreeMap::new(), of_roles: BTreeMap::new() }
     }
 
-    pub(super) fn of(&mut self, draft: &InstanceDraft<'a>) -> &Context {
+    /// All names in templates, except those of the single instance; `None` if the role lacks a service that it uses.
+    pub(super) fn of(&mut self, draft: &InstanceDraft<'a>, mistakes: &mut Diagnostics) -> Option<&UsedNames> {
         let (service, module) = (&draft.role.service, draft.module);
-        let make = || self.neighbours.context(service, &named_modules(module));
-        self.made.entry((service, &module.name.value)).or_insert_with(make)
+        let names = self.of_roles.entry(draft.common.number).or_insert_with(|| {
+            let make = || self.neighbours.context(service, &named_modules(module));
+            let services = self.of_services.entry((service, &module.name.value)).or_insert_with(make);
+            let context = draft.common.context(self.cluster).and(services);
+            let used = self.neighbours.providers.names_for(draft, &context, mistakes)?;
+            Some(UsedNames { context: context.and(&used.context), ..used })
+        });
+        names.as_ref()
     }
 }
 

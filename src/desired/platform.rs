@@ -6,10 +6,11 @@ use super::draft::{self, Declaration, InstanceDraft, remembered};
 use super::free;
 use super::host_requirements::RenderedRequirements;
 use super::launch::LAUNCHER;
-use super::neighbours::{self, Neighbours, ServiceContexts};
+use super::neighbours::{Neighbours, ServiceContexts};
 use super::refusals::refuse;
 use super::render::Renderer;
 use super::scheduled::{ScheduledJobs, with_software};
+use super::used_services::UsedNames;
 use super::{
     Acceptance, DesiredFile, DesiredProcess, DesiredService, Inputs, Instance, Platform, adoption, files, generations,
     host_requirements, hosts, jobs, launch, systemd,
@@ -33,8 +34,8 @@ pub(super) fn render(
 ) -> Platform {
     let cluster = declaration.cluster;
     let drafts = draft::all(declaration, mistakes);
-    let external = neighbours::external(cluster, declaration.modules);
-    let neighbours = Neighbours::of(drafts.values().filter(|draft| draft.module.process.is_some()), external);
+    let neighbours =
+        Neighbours::of(declaration, drafts.values().filter(|draft| draft.module.process.is_some()), mistakes);
     let jobs = jobs::all(declaration, &drafts, &neighbours, secrets, mistakes);
     let scheduled = ScheduledJobs::of(&jobs);
     let instances = instances(cluster, &drafts, &neighbours, &scheduled, secrets, mistakes);
@@ -66,14 +67,12 @@ fn instances(
     secrets: &IndexMap<String, Secret>,
     mistakes: &mut Diagnostics,
 ) -> BTreeMap<InstanceId, Instance> {
-    let mut service_contexts = ServiceContexts::new(neighbours);
+    let mut service_contexts = ServiceContexts::new(cluster, neighbours);
     let mut layers: BTreeMap<usize, RenderLayer> = BTreeMap::new();
     let mut instances = BTreeMap::new();
     for draft in drafts.values().filter(|draft| draft.module.process.is_some() && draft.sound) {
-        let layer = layers.entry(draft.common.number).or_insert_with(|| {
-            let context = draft.common.context(cluster).and(service_contexts.of(draft));
-            RenderLayer::new(draft, context, secrets)
-        });
+        let Some(names) = service_contexts.of(draft, mistakes) else { continue };
+        let layer = layers.entry(draft.common.number).or_insert_with(|| RenderLayer::new(draft, names, secrets));
         if let Some(instance) = layer.instance(cluster, draft, neighbours.peers(draft), scheduled, secrets, mistakes) {
             instances.insert(draft.id.clone(), instance);
         }
@@ -144,10 +143,11 @@ struct RenderLayer {
 }
 
 impl RenderLayer {
-    fn new(draft: &InstanceDraft<'_>, context: Context, secrets: &IndexMap<String, Secret>) -> Self {
+    fn new(draft: &InstanceDraft<'_>, names: &UsedNames, secrets: &IndexMap<String, Secret>) -> Self {
+        let params = free::with_secrets(&draft.common.params, draft.role, &draft.id.host);
         Self {
-            context,
-            secrets: context::secrets(&free::with_secrets(&draft.common.params, draft.role, &draft.id.host), secrets),
+            context: names.context.clone(),
+            secrets: context::secrets(params.iter().chain(&names.accounts), secrets),
             ports: Arc::clone(&draft.common.ports),
             rendered: Memo::default(),
             files: draft.module.files.iter().map(|_| Memo::default()).collect(),
@@ -167,7 +167,9 @@ impl RenderLayer {
         mistakes: &mut Diagnostics,
     ) -> Option<Instance> {
         missing_secrets(draft, secrets, mistakes);
-        let watched = Watched::new(draft.own_names().into_iter().chain([peers]));
+        let watched = Watched::new(
+            draft.own_names().into_iter().chain([peers]).chain(scheduled.names(draft.module, &draft.id.host)),
+        );
         let mut memo = std::mem::take(&mut self.rendered);
         let rendered = remembered(&mut memo, &watched, |watched| self.render(cluster, draft, watched, mistakes));
         self.rendered = memo;

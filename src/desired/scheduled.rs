@@ -2,6 +2,7 @@
 //! files of the job in `files/`.
 
 use super::{DesiredFile, DesiredJob, FilePlace};
+use crate::expr::SharedValue;
 use crate::model::{HostName, Module, OnChange, RoleId, ScheduleTimes};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
@@ -38,6 +39,13 @@ impl<'a> ScheduledJobs<'a> {
     pub(super) fn software(&self, module: &Module, host: &HostName) -> BTreeSet<String> {
         let jobs = module.scheduled_jobs().into_iter().flat_map(|_| self.on(host));
         jobs.flat_map(|job| job.software.iter().cloned()).collect()
+    }
+
+    /// `scheduled` in templates, if the module takes the jobs. `shared`: hosts must agree which of them runs a job.
+    pub(super) fn names(&self, module: &Module, host: &HostName) -> Option<(String, SharedValue)> {
+        module.scheduled_jobs()?;
+        let shared = self.on(host).any(|job| !job.each_host);
+        Some(("scheduled".to_owned(), SharedValue::new(&json!({ "shared": shared }))))
     }
 
     fn on(&self, host: &HostName) -> impl Iterator<Item = &'a DesiredJob> {

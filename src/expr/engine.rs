@@ -1,7 +1,7 @@
 //! The engine with its limits.
 
 use super::bounded::{BoundedText, to_json};
-use super::{ExprError, ExprErrorKind, functions, rows, scan};
+use super::{ExprError, ExprErrorKind, each_row, functions, rows, scan};
 use minijinja::syntax::SyntaxConfig;
 use minijinja::value::{Enumerator, Object, ObjectRepr, Serde};
 use minijinja::{AutoEscape, Environment, UndefinedBehavior, Value};
@@ -25,6 +25,7 @@ static ENGINE: LazyLock<Environment<'static>> = LazyLock::new(|| {
     engine.set_formatter(|out, _, value| Ok(out.write_str(&functions::text(value)?)?));
     functions::add_to(&mut engine);
     rows::add_to(&mut engine);
+    each_row::add_to(&mut engine);
     engine
 });
 

@@ -60,7 +60,7 @@ fn uuid(text: &str) -> String {
 }
 
 /// An address for `host:port` and for URLs, where IPv6 addresses have brackets.
-pub(super) fn url_host(address: &str) -> String {
+pub fn url_host(address: &str) -> String {
     if address.parse::<Ipv6Addr>().is_ok() { format!("[{address}]") } else { address.to_owned() }
 }
 

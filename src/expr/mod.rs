@@ -5,6 +5,7 @@
 //! *unsafe* in a safety rule.
 
 mod bounded;
+mod each_row;
 mod engine;
 mod error;
 mod functions;
@@ -18,7 +19,8 @@ mod watch;
 pub use bounded::MAX_OUTPUT;
 pub use engine::{Context, SharedValue};
 pub use error::{ExprError, ExprErrorKind};
-pub use named::{on_one_line, with_named};
+pub use functions::url_host;
+pub use named::{NamedExpression, attribute_paths, on_one_line, with_named};
 pub use watch::{Memo, ReadMark, Watched};
 
 use serde_json::Value;

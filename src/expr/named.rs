@@ -1,22 +1,129 @@
 //! Replaces the names of expressions in a text by the expressions.
 
-use super::scan::Tag;
+use super::each_row;
+use super::scan::{MAX_TEXT, Tag};
+use std::collections::BTreeSet;
 use std::ops::Range;
 
-/// Replaces the variables that `expression` knows. In a template, only tags have variables.
-pub fn with_named(text: &str, template: bool, expression: impl Fn(&str) -> Option<String>) -> String {
+/// An expression that a name stands for.
+#[derive(Debug, Clone, Copy)]
+pub struct NamedExpression<'a> {
+    /// The expression.
+    pub text: &'a str,
+    /// Its parameters, in order.
+    pub parameters: &'a [String],
+    /// The other names in it.
+    pub needs: &'a BTreeSet<String>,
+    /// Whether it needs no brackets where its name stands.
+    pub stands_alone: bool,
+}
+
+/// Finds the expression of a name.
+type FindNamed<'f, 'a> = &'f dyn Fn(&str) -> Option<NamedExpression<'a>>;
+
+/// Replaces the variables that `find` knows. In a template, only tags have variables.
+///
+/// # Errors
+/// When an expression does not get as many arguments as it has parameters, or the text grows too long.
+pub fn with_named(text: &str, template: bool, find: FindNamed<'_, '_>) -> Result<String, String> {
     let (mut made, mut done) = (String::with_capacity(text.len()), 0);
-    let whole = 0..text.len();
-    for code in if template { tags(text) } else { vec![whole] } {
-        for name in variables(text, code) {
-            if let Some(expression) = expression(&text[name.clone()]) {
-                made.push_str(&text[done..name.start]);
-                made.push_str(&expression);
-                done = name.end;
+    for variable in all_variables(text, template) {
+        let name = &text[variable.clone()];
+        // The arguments of a call were replaced with the call.
+        let Some(named) = find(name).filter(|_| variable.start >= done) else { continue };
+        made.push_str(&text[done..variable.start]);
+        done = variable.end;
+        match (named.parameters, arguments(&text[done..])) {
+            ([], _) if named.stands_alone => made.push_str(named.text),
+            ([], _) => made.extend(["(", named.text, ")"]),
+            (parameters, Some((arguments, len))) if arguments.len() == parameters.len() => {
+                made.extend(["(", &called(named, &arguments, find)?, ")"]);
+                done += len;
             }
+            ([parameter], None) if is_argument_of_row_filter(&made) => made.push_str(&for_each_row(parameter, named)),
+            (parameters, _) => return Err(format!("`{name}` is called as {name}({})", parameters.join(", "))),
+        }
+        if made.len() > MAX_TEXT {
+            return Err("it is longer than 1 MiB".to_owned());
         }
     }
-    made + &text[done..]
+    Ok(made + &text[done..])
+}
+
+/// An expression with these arguments in place of its parameters.
+fn called(named: NamedExpression<'_>, arguments: &[&str], find: FindNamed<'_, '_>) -> Result<String, String> {
+    let arguments = arguments.iter().map(|argument| with_named(argument.trim(), false, find));
+    let arguments = arguments.collect::<Result<Vec<_>, _>>()?;
+    let argument = |name: &str| {
+        let text = &arguments[named.parameters.iter().position(|parameter| parameter == name)?];
+        Some(NamedExpression { text, parameters: &[], needs: const { &BTreeSet::new() }, stands_alone: false })
+    };
+    with_named(named.text, false, &argument)
+}
+
+/// The arguments in the brackets that a text begins with, and the length up to the closing bracket.
+fn arguments(text: &str) -> Option<(Vec<&str>, usize)> {
+    let open = text.len() - text.trim_start().strip_prefix('(')?.len();
+    let (mut found, mut start, mut at, mut depth) = (Vec::new(), open, open, 0_usize);
+    while let Some(c) = text[at..].chars().next() {
+        match c {
+            '(' | '[' | '{' => depth += 1,
+            ')' if depth == 0 => {
+                found.extend(Some(&text[start..at]).filter(|last| !last.trim().is_empty()));
+                return Some((found, at + 1));
+            }
+            ')' | ']' | '}' => depth = depth.saturating_sub(1),
+            ',' if depth == 0 => {
+                found.push(&text[start..at]);
+                start = at + 1;
+            }
+            _ => {}
+        }
+        at += if matches!(c, '\'' | '"') { string(&text[at..], c) } else { c.len_utf8() };
+    }
+    None
+}
+
+/// Whether a text ends with `where(` or `each(`.
+fn is_argument_of_row_filter(before: &str) -> bool {
+    let filter = before.trim_end().strip_suffix('(').map(str::trim_end);
+    filter.is_some_and(|filter| each_row::FILTERS.iter().any(|name| filter.ends_with(name)))
+}
+
+/// An expression as the value that `where` and `each` take.
+fn for_each_row(parameter: &str, named: NamedExpression<'_>) -> String {
+    let names: Vec<String> = named.needs.iter().map(|name| format!("'{name}': {name}")).collect();
+    format!("{}('{parameter}', {}, {{{}}})", each_row::FUNCTION, serde_json::Value::from(named.text), names.join(", "))
+}
+
+/// The variables of a text, each followed by its attributes: `a.b[0].c` has the places of `a`, `b` and `c`.
+pub fn attribute_paths(text: &str, template: bool) -> Vec<Vec<Range<usize>>> {
+    let path = |variable: Range<usize>| {
+        let (mut at, mut path) = (variable.end, vec![variable]);
+        loop {
+            let rest = &text[at..];
+            let index = rest.strip_prefix('[').map(|index| index.trim_start_matches(|c: char| c.is_ascii_digit()));
+            if let Some(after) = index.and_then(|index| index.strip_prefix(']')) {
+                at = text.len() - after.len();
+            } else if let Some(attribute) = rest.strip_prefix('.') {
+                path.push(at + 1..at + 1 + word_length(attribute));
+                at += 1 + word_length(attribute);
+            } else {
+                return path;
+            }
+        }
+    };
+    all_variables(text, template).into_iter().map(path).collect()
+}
+
+fn all_variables(text: &str, template: bool) -> Vec<Range<usize>> {
+    let whole = 0..text.len();
+    let code = if template { tags(text) } else { vec![whole] };
+    code.into_iter().flat_map(|code| variables(text, code)).collect()
+}
+
+fn word_length(text: &str) -> usize {
+    text.find(|c: char| !c.is_alphanumeric() && c != '_').unwrap_or(text.len())
 }
 
 /// Puts an expression on one line. Outside of strings, white space becomes one blank. Directly inside brackets it is
@@ -78,7 +185,7 @@ fn variables(text: &str, code: Range<usize>) -> Vec<Range<usize>> {
             (sign, test) = (c, false);
         } else if c.is_alphanumeric() || c == '_' {
             let rest = &text[at..code.end];
-            let len = rest.find(|c: char| !c.is_alphanumeric() && c != '_').unwrap_or(rest.len());
+            let len = word_length(rest);
             let (word, rest) = (&rest[..len], rest[len..].trim_start());
             let assigned = rest.starts_with('=') && !rest.starts_with("==");
             if !matches!(sign, '.' | '|') && !test && !assigned && !c.is_numeric() {
@@ -111,10 +218,30 @@ fn string(text: &str, quote: char) -> usize {
 
 #[cfg(test)]
 mod tests {
-    use super::{on_one_line, with_named};
+    use super::{NamedExpression, on_one_line, with_named};
+    use std::collections::BTreeSet;
+
+    fn replaced(text: &str, template: bool) -> Result<String, String> {
+        let (needs, parameters) = (BTreeSet::new(), ["a".to_owned(), "b".to_owned()]);
+        let named = |text, parameters| NamedExpression { text, parameters, needs: &needs, stands_alone: false };
+        with_named(text, template, &|name| match name {
+            "rows" => Some(named("body | list", &[])),
+            "times" => Some(named("a * b.a", &parameters)),
+            _ => None,
+        })
+    }
 
     fn named(text: &str, template: bool) -> String {
-        with_named(text, template, |name| (name == "rows").then(|| "(body | list)".to_owned()))
+        replaced(text, template).expect("replaced")
+    }
+
+    #[test]
+    fn arguments_take_the_place_of_parameters() {
+        assert_eq!(named("times(b + 1, f(a, ',)'))", false), "((b + 1) * (f(a, ',)')).a)");
+        assert_eq!(named("times(times(1, 2), rows) + a", false), "((((1) * (2).a)) * ((body | list)).a) + a");
+        for wrong in ["times", "times(1)", "times(1, 2, 3)", "x | where(times)"] {
+            assert_eq!(replaced(wrong, false), Err("`times` is called as times(a, b)".to_owned()), "{wrong}");
+        }
     }
 
     #[test]

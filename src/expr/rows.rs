@@ -1,6 +1,6 @@
 //! Functions for rows: those of an answer, which say what instance has which data, and instances themselves.
 
-use super::functions::{field, url_host};
+use super::functions::{field, text, url_host};
 use minijinja::value::ValueKind;
 use minijinja::{Environment, Error, ErrorKind, State, Value};
 use std::collections::BTreeMap;
@@ -11,6 +11,46 @@ pub(super) fn add_to(engine: &mut Environment<'_>) {
     engine.add_function("rows_at", rows_at);
     engine.add_function("moved_away", moved_away);
     engine.add_function("addresses", addresses);
+    engine.add_filter("flatten", flatten);
+    engine.add_filter("listed", listed);
+}
+
+/// How many items a message names.
+const LISTED: usize = 5;
+
+/// The items of several lists as one list.
+fn flatten(state: &State, lists: &Value) -> Result<Value, Error> {
+    let mut items = Vec::new();
+    for list in items_of(lists)? {
+        for item in items_of(&list)? {
+            state.consume_fuel(1)?;
+            items.push(item);
+        }
+    }
+    Ok(Value::from(items))
+}
+
+/// A list for a message: `a, b, c, d, e and 3 more`.
+fn listed(state: &State, list: &Value) -> Result<String, Error> {
+    let (mut named, mut more) = (Vec::new(), 0);
+    for item in items_of(list)? {
+        state.consume_fuel(1)?;
+        if named.len() < LISTED {
+            named.push(text(&item)?);
+        } else {
+            more += 1;
+        }
+    }
+    let named = named.join(", ");
+    Ok(if more == 0 { named } else { format!("{named} and {more} more") })
+}
+
+/// The items of a list. Anything but a list is an error: missing data must not look like an empty list.
+fn items_of(list: &Value) -> Result<impl Iterator<Item = Value> + use<>, Error> {
+    if !matches!(list.kind(), ValueKind::Seq | ValueKind::Iterable) {
+        return Err(Error::new(ErrorKind::InvalidOperation, "expected a list"));
+    }
+    list.try_iter()
 }
 
 /// Instances as clients name them: `HOST:PORT,HOST:PORT`. `port` is the parameter with the port. `address` is used in place
@@ -28,12 +68,9 @@ fn addresses(state: &State, instances: &Value, port: &str, address: Option<&str>
     Ok(addresses.join(","))
 }
 
-/// Whether a list is empty. Anything but a list is an error: missing data must not look safe.
+/// Whether a list is empty.
 fn none_of(list: &Value) -> Result<bool, Error> {
-    if !matches!(list.kind(), ValueKind::Seq | ValueKind::Iterable) {
-        return Err(Error::new(ErrorKind::InvalidOperation, "expected a list"));
-    }
-    Ok(list.try_iter()?.next().is_none())
+    Ok(items_of(list)?.next().is_none())
 }
 
 /// The rows at `name`: their field `place` is that name, has it as its first word, or is a list with it.

@@ -5,7 +5,7 @@ use super::{ExprError, ExprErrorKind};
 use std::ops::Range;
 
 /// Longest template or expression, in bytes.
-const MAX_TEXT: usize = 1 << 20;
+pub(super) const MAX_TEXT: usize = 1 << 20;
 
 /// Limit of a line in bytes, and of the number of lines: the engine counts both with 16 bits.
 const MAX_LINE: usize = 60_000;

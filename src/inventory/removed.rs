@@ -202,6 +202,8 @@ impl Platform {
             },
             "service": of_service, "services": of_declared("services").unwrap_or_else(|| json!({})), "peers": peers,
         });
+        let used = declared.into_iter().flat_map(|declared| &declared.module.uses);
+        names.extend(used.filter_map(|used| Some((used.name.clone(), of_declared(&used.name)?))));
         names.extend(known.as_object().cloned().unwrap_or_default());
         Context::new(&names.into())
     }

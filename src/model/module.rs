@@ -1,9 +1,10 @@
 //! A module: everything that es_cluster knows about one piece of software, decoded from `modules/NAME.kdl`.
 
 use super::{
-    Artifact, Connection, Drain, Expr, FileContent, FileSpec, FreeFormat, Gate, HostRequirements, ImportSpec, Job,
-    LiveSetting, ModuleFolders, ModuleName, Name, Param, ParamType, Phases, Plugins, Probe, Process, Recognition,
-    ReleaseNotes, Rolling, SafetyRule, ServiceSetting, Settled, StatusLine, Strategy, Template, Upgrade, Version,
+    Artifact, Connection, Drain, Exports, Expr, FileContent, FileSpec, FreeFormat, Gate, HostRequirements, ImportSpec,
+    Job, LiveSetting, ModuleFolders, ModuleName, Name, Param, ParamType, Phases, Plugins, Probe, Process, Recognition,
+    ReleaseNotes, Rolling, SafetyRule, ServiceSetting, Settled, StatusLine, Strategy, Template, Upgrade, UsedService,
+    Version,
 };
 use crate::diag::{Span, Spanned};
 use indexmap::IndexMap;
@@ -52,6 +53,10 @@ pub struct Module {
     pub order: TierNames,
     /// Services that start before this one.
     pub after: Vec<Spanned<ModuleName>>,
+    /// What its clients need to know; `None`: what follows from its first port and its `connection`.
+    pub exports: Option<Exports>,
+    /// The services that it is a client of.
+    pub uses: Vec<UsedService>,
     /// Version rules with other modules of the cluster.
     pub compat: Vec<CompatRule>,
     /// Declarations that can't work.

@@ -5,6 +5,7 @@ mod artifact;
 mod cluster;
 mod connection;
 mod drain;
+mod exports;
 mod import;
 mod job;
 mod live;

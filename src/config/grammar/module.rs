@@ -37,6 +37,8 @@ static MODULE: Spec = Spec::word("module", "The module. The whole file is this o
         &IMPORT,
         &ADOPT,
         &CONNECTION,
+        &super::exports::EXPORTS,
+        &super::exports::USES,
         &PROCESS,
         &ORDINAL,
         &VOTES,
@@ -77,7 +79,11 @@ static INCLUDE: Spec = Spec::word("include", "Adds the nodes of a fragment, a fi
 
 static LET: Spec = Spec::word("let", "Names an expression. It is evaluated wherever the module names it.")
     .args(&[
-        Field::need("NAME", Name::WHAT, "Its name; `my-rows` is `my_rows` in expressions."),
+        Field::need(
+            "NAME",
+            Name::WHAT,
+            "Its name, or `\"name(a, b)\"` with parameters; `my-rows` is `my_rows` in expressions.",
+        ),
         Field::need("EXPR", EXPR, "The expression. It may name others."),
     ])
     .many();

@@ -10,7 +10,9 @@ pub(super) const FILTERS: &[&str] = &[
     "attr",
     "bool",
     "default",
+    "each",
     "first",
+    "flatten",
     "float",
     "gib",
     "int",
@@ -20,6 +22,7 @@ pub(super) const FILTERS: &[&str] = &[
     "last",
     "length",
     "list",
+    "listed",
     "lower",
     "map",
     "max",
@@ -43,6 +46,7 @@ pub(super) const FILTERS: &[&str] = &[
     "trim",
     "unique",
     "upper",
+    "where",
 ];
 
 /// Functions that modules use, for suggestions.

@@ -1,11 +1,12 @@
-//! `let NAME "expression"`: the name stands for the expression, which is evaluated wherever the name is used.
+//! `let NAME "expression"`: the name stands for the expression, which is evaluated wherever the name is used. With
+//! `let "NAME(a, b)" "expression"` it takes arguments.
 //!
 //! When the module is read, the names are replaced by their expressions. So no other stage knows of `let`, and
 //! `a and NAME` does not evaluate the named expression if `a` is false.
 
 use super::super::reader::Cx;
 use crate::diag::{Code, Diag, Spanned};
-use crate::expr;
+use crate::expr::{self, NamedExpression};
 use crate::model::ModuleName;
 use indexmap::IndexMap;
 use std::cell::Cell;
@@ -22,6 +23,7 @@ pub(super) struct Lets(IndexMap<String, Let>);
 #[derive(Debug)]
 pub(super) struct Let {
     pub(super) name: Spanned<String>,
+    pub(super) parameters: Vec<String>,
     /// The expression, with the names of other expressions replaced; `None` after a mistake in it.
     pub(super) expression: Option<String>,
     /// The names that it needs in its context.
@@ -46,7 +48,7 @@ impl Lets {
     pub(super) fn of(module: &Spanned<ModuleName>, taken: &BTreeSet<String>) -> Self {
         let name = Spanned::new(MODULE.to_owned(), module.span);
         let expression = Some(format!("'{}'", module.value));
-        let own = Let { name, expression, needs: BTreeSet::new(), used: Cell::new(true) };
+        let own = Let { name, parameters: Vec::new(), expression, needs: BTreeSet::new(), used: Cell::new(true) };
         Self((!taken.contains(MODULE)).then(|| (MODULE.to_owned(), own)).into_iter().collect())
     }
 
@@ -107,7 +109,14 @@ impl Lets {
                 return text;
             }
         }
-        let made = written_out(&text.value, &named, template);
+        let made = match written_out(&text.value, &named, template) {
+            Ok(made) => made,
+            Err(why) => {
+                let diag = Diag::at(Code::BadTemplate, text.span, why).label("a `let` can't be used like this");
+                cx.report(diag.help("give it one argument for each parameter; `where` and `each` take its name alone"));
+                return text;
+            }
+        };
         let names = if template { expr::template_names(&made) } else { expr::expression_names(&made) };
         let wrong = match names {
             Ok(found) if found.iter().map(String::as_str).eq(want.iter().copied()) => {
@@ -136,16 +145,17 @@ pub(super) fn placeless(mut value: String, text: &Spanned<String>, template: boo
     Spanned::new(value, span)
 }
 
-fn written_out(text: &str, named: &[&Let], template: bool) -> String {
-    let expression = |name: &str| {
-        let expression = named.iter().find(|one| one.name.value == name)?.expression.as_deref()?;
-        let alone = name == MODULE || !template && text.trim() == name;
-        Some(if alone { expression.to_owned() } else { format!("({expression})") })
+fn written_out(text: &str, named: &[&Let], template: bool) -> Result<String, String> {
+    let find = |name: &str| {
+        let one = named.iter().find(|one| one.name.value == name)?;
+        let stands_alone = name == MODULE || !template && text.trim() == name;
+        let (text, parameters, needs) = (one.expression.as_deref()?, &one.parameters[..], &one.needs);
+        Some(NamedExpression { text, parameters, needs, stands_alone })
     };
     // In paths and sentences, the most common use, the plain name is easier to read than an expression.
-    let text = match expression(MODULE).filter(|_| template) {
-        Some(own) => text.replace("{{ module }}", own.trim_matches('\'')),
+    let text = match find(MODULE).filter(|_| template) {
+        Some(own) => text.replace("{{ module }}", own.text.trim_matches('\'')),
         None => text.to_owned(),
     };
-    expr::with_named(&text, template, expression)
+    expr::with_named(&text, template, &find)
 }

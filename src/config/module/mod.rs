@@ -4,6 +4,8 @@ mod adopt;
 mod artifact;
 mod connection;
 mod drain;
+mod export_names;
+mod exports;
 mod filters;
 mod folders;
 mod free;
@@ -81,7 +83,16 @@ pub(super) fn read<'a>(nodes: Vec<Node<'a>>, given: ModuleSource<'a>, cx: &'a Cx
     let requirements = body.many("requires");
     let mut scope =
         TemplateScope::new(cx, &name, &params, params_whole, &requirements, given.modules, &given.templates);
+    let used_services = body.many("uses");
+    exports::add_names(&used_services, &mut scope);
     scope.read_lets(&body.many("let"));
+    let uses: Vec<_> = used_services.iter().filter_map(|node| exports::uses(node, given.modules, &scope)).collect();
+    let mut after = after(&body.many("after"), given.modules);
+    for module in uses.iter().flat_map(|used| &used.modules) {
+        if !after.contains(module) && module.value != name.value {
+            after.push(module.clone());
+        }
+    }
     params::check_ports(&mut params, &scope);
     let requires = requires(&requirements, given.modules, &scope);
     let before = cx.count();
@@ -131,7 +142,9 @@ pub(super) fn read<'a>(nodes: Vec<Node<'a>>, given: ModuleSource<'a>, cx: &'a Cx
         ordinal,
         tier,
         order: body.one("order").map(|node| order(&node)).unwrap_or_default(),
-        after: after(&body.many("after"), given.modules),
+        after,
+        exports: body.one("exports").map(|node| exports::exports(&node, &scope)),
+        uses,
         compat: compat(&body.many("compat"), given.modules, &scope),
         refusals: refusals(&body.many("refuse"), &scope),
         host: body.one("host").map(|node| needs::host(&node, &scope)).unwrap_or_default(),

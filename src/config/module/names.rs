@@ -6,7 +6,7 @@ pub(super) const INSTANCE: &[&str] =
 
 /// In conditions for an answer.
 pub(super) const ANSWER: &[&str] =
-    &["status", "text", "body", "kv", "answers", "also", "members", "now", "as_declared"];
+    &["status", "headers", "text", "body", "kv", "answers", "also", "members", "now", "as_declared"];
 
 /// In `connection`: the port that is connected to.
 pub(super) const CONNECTION: &[&str] = &["to_port"];
@@ -53,9 +53,18 @@ pub(super) const DERIVED: &[&str] = &["settings", "address"];
 /// In the name of one offender of a rule.
 pub(super) const ROW: &[&str] = &["row"];
 
+/// In `prefer` of `uses`.
+pub(super) const LISTENER: &[&str] = &["listener"];
+
+/// In the template files of a module that runs scheduled jobs.
+pub(super) const SCHEDULED: &[&str] = &["scheduled"];
+
 /// All of them.
 pub(super) const ALL: &[&[&str]] =
-    &[INSTANCE, ANSWER, CONNECTION, VALUE, MOVED, LEFT, PLUGIN, COMPAT, STEP, KEY, OWN_FILE, ROW];
+    &[INSTANCE, ANSWER, CONNECTION, VALUE, MOVED, LEFT, PLUGIN, COMPAT, STEP, KEY, OWN_FILE, ROW, LISTENER, SCHEDULED];
+
+/// Names that were free in earlier releases. A `let` may have one of them, and hides the variable then.
+pub(super) const NOT_RESERVED: &[&str] = &["earlier", "headers", "listener", "scheduled"];
 
 /// A parameter's name as templates see it.
 pub(in super::super) fn snake(name: &str) -> String {

@@ -15,6 +15,7 @@ use std::collections::BTreeSet;
 /// An expression as written in the file.
 struct WrittenLet {
     name: Spanned<String>,
+    parameters: Vec<String>,
     text: Spanned<String>,
     /// The names that it uses; `None` if it can't be compiled.
     used: Option<BTreeSet<String>>,
@@ -28,10 +29,10 @@ impl TemplateScope<'_> {
     pub(super) fn read_lets(&mut self, nodes: &[Node<'_>]) {
         let mut written = WrittenLets::new();
         for node in nodes {
-            let name = node.arg::<Name>(0, "a name");
+            let head = head(node);
             let text = node.arg::<String>(1, "an expression");
             node.finish();
-            let (Some(name), Some(text)) = (name, text) else { continue };
+            let (Some((name, parameters)), Some(text)) = (head, text) else { continue };
             let name = name.map(|name| snake(name.as_str()));
             if let Some(first) = written.get(&name.value) {
                 let what = format!("`let {}`", name.value);
@@ -41,16 +42,36 @@ impl TemplateScope<'_> {
                 let diag = Diag::at(Code::BadName, name.span, message).label("this name is taken");
                 node.cx.report(diag.help("choose another name; `esplan manual modules` lists the variables"));
             } else {
-                written.insert(name.value.clone(), WrittenLet { name, text, used: None });
+                written.insert(name.value.clone(), WrittenLet { name, parameters, text, used: None });
             }
         }
         let all: Vec<String> = written.keys().cloned().collect();
         for one in written.values_mut() {
             let variables = names::ALL.iter().flat_map(|names| names.iter().copied());
-            let known: Vec<&str> = variables.chain(all.iter().map(String::as_str)).collect();
-            one.used = self.names_of(&one.text, &known);
+            let known: Vec<&str> = variables.chain(all.iter().chain(&one.parameters).map(String::as_str)).collect();
+            one.used = self.names_of(&one.text, &known).filter(|used| self.check_parameters(one, used, &all));
         }
         self.put_lets_into_each_other(written);
+    }
+
+    /// Whether each parameter of an expression is used, and hides no name that the whole module sees.
+    fn check_parameters(&self, one: &WrittenLet, used: &BTreeSet<String>, lets: &[String]) -> bool {
+        for parameter in &one.parameters {
+            let (message, help) =
+                if self.is_of_instance(parameter) || self.lets.has(parameter) || lets.contains(parameter) {
+                    (
+                        format!("`{parameter}` is already a parameter of the module, a variable or a `let`"),
+                        "choose another name",
+                    )
+                } else if !used.contains(parameter) {
+                    (format!("`{}` does not use its parameter `{parameter}`", one.name.value), "remove the parameter")
+                } else {
+                    continue;
+                };
+            self.cx.report(Diag::at(Code::BadName, one.name.span, message).label("declared here").help(help));
+            return false;
+        }
+        true
     }
 
     /// Adds the expressions to the scope, beginning with those that use no others.
@@ -60,16 +81,19 @@ impl TemplateScope<'_> {
             let free = waiting.values().position(is_free);
             let Some((called, one)) = free.and_then(|index| waiting.shift_remove_index(index)) else {
                 report_circle(&waiting, self.cx);
-                for (called, WrittenLet { name, .. }) in waiting {
-                    let broken = Let { name, expression: None, needs: BTreeSet::new(), used: Cell::new(true) };
+                for (called, WrittenLet { name, parameters, .. }) in waiting {
+                    let broken =
+                        Let { name, parameters, expression: None, needs: BTreeSet::new(), used: Cell::new(true) };
                     self.lets.insert(called, broken);
                 }
                 return;
             };
-            let name = one.name.clone();
+            let (name, parameters) = (one.name.clone(), one.parameters.clone());
             let expression = self.complete_expression(one);
-            let needs = expression.as_deref().and_then(|text| expr::expression_names(text).ok()).unwrap_or_default();
-            self.lets.insert(called, Let { name, expression, needs, used: Cell::new(false) });
+            let mut needs =
+                expression.as_deref().and_then(|text| expr::expression_names(text).ok()).unwrap_or_default();
+            needs.retain(|name| !parameters.contains(name));
+            self.lets.insert(called, Let { name, parameters, expression, needs, used: Cell::new(false) });
         }
     }
 
@@ -78,6 +102,13 @@ impl TemplateScope<'_> {
         let used = one.used?;
         // The places of its use are not known yet, so every variable counts as known.
         let needs = used.iter().filter_map(|name| self.lets.get(name)).flat_map(|other| &other.needs);
+        if let Some(hidden) = needs.clone().find(|need| one.parameters.contains(need)) {
+            let message =
+                format!("`{}` uses a `let` that needs `{hidden}`, which is also its parameter", one.name.value);
+            let diag = Diag::at(Code::BadName, one.name.span, message).label("declared here");
+            self.cx.report(diag.help("give the parameter another name"));
+            return None;
+        }
         let is_variable = |name: &&String| !self.lets.has(name);
         let known: Vec<&str> = used.iter().chain(needs).filter(is_variable).map(String::as_str).collect();
         let names = TextNames { used: &used, known: &known, loose: self.is_loose() };
@@ -93,6 +124,29 @@ impl TemplateScope<'_> {
             self.cx.report(diag.help(format!("remove it, or use it in an expression as `{}`", one.name.value)));
         }
     }
+}
+
+/// The name of an expression and its parameters: `lags` or `lags(partition)`.
+fn head(node: &Node<'_>) -> Option<(Spanned<Name>, Vec<String>)> {
+    if !node.peek_arg().is_some_and(|head| head.contains('(')) {
+        return Some((node.arg(0, "a name")?, Vec::new()));
+    }
+    let head = node.arg::<String>(0, "a name")?;
+    let is_word = |word: &str| {
+        word.starts_with(|c: char| c.is_ascii_lowercase())
+            && word.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
+    };
+    let read = head.strip_suffix(')').and_then(|head| head.split_once('(')).and_then(|(name, parameters)| {
+        let parameters: Vec<String> = parameters.split(',').map(|parameter| snake(parameter.trim())).collect();
+        let differ = parameters.iter().collect::<BTreeSet<_>>().len() == parameters.len();
+        let name = Name::new(name).ok().filter(|_| differ && parameters.iter().all(|parameter| is_word(parameter)))?;
+        Some((Spanned::new(name, head.span), parameters))
+    });
+    if read.is_none() {
+        let diag = Diag::at(Code::BadName, head.span, "this is not a name with parameters");
+        node.cx.report(diag.label("expected different words in the brackets").help("write let \"name(a, b)\" \"…\""));
+    }
+    read
 }
 
 /// Reports one circle among expressions that need each other.

@@ -2,9 +2,9 @@
 
 use super::super::reader::{Cx, Node};
 use super::super::report::suggest;
-use super::filters;
 use super::lets::{Lets, TextNames, placeless};
 use super::names::{self, snake};
+use super::{export_names, filters};
 use crate::diag::{Code, Diag, Span, Spanned};
 use crate::expr;
 use crate::model::{Expr, FileContent, Module, ModuleName, Name, Param, Probe, ProbeOn, Template};
@@ -23,6 +23,8 @@ pub(super) struct TemplateScope<'a> {
     port_params: Vec<String>,
     file_params: Vec<String>,
     pub(super) lets: Lets,
+    /// The names that `uses` gives to other services.
+    pub(super) used_services: Vec<String>,
 }
 
 impl<'a> TemplateScope<'a> {
@@ -56,7 +58,23 @@ impl<'a> TemplateScope<'a> {
                 .collect(),
             ports: params.keys().map(|name| name.as_str().to_owned()).collect(),
             port_params,
+            used_services: Vec::new(),
         }
+    }
+
+    /// Adds a name that all texts about an instance can use.
+    pub(super) fn add_name(&mut self, name: String) {
+        self.instance.insert(name);
+    }
+
+    /// Whether the module has a parameter of type port, or a mistake may hide one.
+    pub(super) const fn has_port(&self) -> bool {
+        self.loose || !self.port_params.is_empty()
+    }
+
+    /// Whether all texts about an instance can use this name.
+    pub(super) fn is_of_instance(&self, name: &str) -> bool {
+        self.instance.contains(name)
     }
 
     /// Whether a mistake may hide names, so that unknown names are not reported.
@@ -66,7 +84,8 @@ impl<'a> TemplateScope<'a> {
 
     /// Whether a parameter, a required module or a variable has this name.
     pub(super) fn is_taken(&self, name: &str) -> bool {
-        self.instance.contains(name) || names::ALL.iter().any(|names| names.contains(&name))
+        let is_variable = names::ALL.iter().any(|names| names.contains(&name));
+        self.instance.contains(name) || is_variable && !names::NOT_RESERVED.contains(&name)
     }
 
     /// A template that can use an instance's context and more names.
@@ -90,7 +109,8 @@ impl<'a> TemplateScope<'a> {
     }
 
     fn known<'k>(&'k self, more: &[&'k str]) -> Vec<&'k str> {
-        self.instance.iter().map(String::as_str).chain(more.iter().copied()).collect()
+        let more = more.iter().copied().filter(|name| !self.lets.has(name));
+        self.instance.iter().map(String::as_str).chain(more).collect()
     }
 
     /// The names that an expression uses; `None` if it can't be compiled.
@@ -136,6 +156,7 @@ impl<'a> TemplateScope<'a> {
                 self.cx.report(suggest(diag(format!("`{name}` is not defined here")), name, &known, "unknown name"));
             }
         }
+        export_names::check(text, template, &self.used_services, self.cx);
         for unknown in filters::unknown(&text.value, template) {
             let span = self.cx.place_in(text, &(unknown.at..unknown.at + unknown.name.len()));
             let message = format!("there is no {} `{}`", unknown.what, unknown.name);
@@ -206,9 +227,10 @@ impl<'a> TemplateScope<'a> {
                 |content| if let FileContent::TemplateFile(name) = content { Some(name.as_str()) } else { None },
             )
             .collect();
+        let more = if module.scheduled_jobs().is_some() { names::SCHEDULED } else { &[] };
         for name in used {
             if let Some(template) = templates.get_mut(name) {
-                *template = self.template(template.0.clone(), &[]);
+                *template = self.template(template.0.clone(), more);
             }
         }
         templates

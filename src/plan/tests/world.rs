@@ -76,6 +76,8 @@ pub(crate) fn module(module: &str) -> Module {
         files: vec![],
         templates: indexmap::IndexMap::default(),
         free_config: None,
+        exports: None,
+        uses: Vec::new(),
         folders: crate::model::ModuleFolders::default(),
         service_owned: vec!["keys".to_owned()],
         live: Vec::new(),

@@ -100,6 +100,8 @@ pub(super) fn module() -> Module {
         files: Vec::new(),
         templates: IndexMap::new(),
         free_config: None,
+        exports: None,
+        uses: Vec::new(),
         folders: crate::model::ModuleFolders::default(),
         service_owned: Vec::new(),
         live: Vec::new(),

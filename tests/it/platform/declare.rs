@@ -133,6 +133,8 @@ pub(crate) fn bare_module(name: &str) -> Module {
         files: vec![],
         templates: indexmap::IndexMap::default(),
         free_config: None,
+        exports: None,
+        uses: Vec::new(),
         folders: es_cluster::model::ModuleFolders::default(),
         service_owned: vec![],
         live: vec![],

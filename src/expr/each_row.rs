@@ -1,0 +1,86 @@
+//! The filters `where` and `each`, which evaluate a named expression for every row of a list.
+//!
+//! Jinja has no functions as values. So [`super::named`] writes the expression as a text into a call of [`FUNCTION`],
+//! together with the names that it needs, and the filters compile that text.
+
+use minijinja::value::{Object, ValueKind};
+use minijinja::{Environment, Error, ErrorKind, State, Value};
+use std::sync::{Arc, Mutex, PoisonError};
+
+/// The function that makes a [`RowExpression`].
+pub(super) const FUNCTION: &str = "_row_expression";
+
+/// The filters that take one.
+pub(super) const FILTERS: [&str; 2] = ["where", "each"];
+
+/// How deep the filters may be nested. An expression that passes itself on would overflow the stack.
+const MAX_DEPTH: u64 = 4;
+
+/// The variable that counts the depth.
+const DEPTH: &str = "_depth";
+
+/// An expression with one parameter.
+#[derive(Debug)]
+struct RowExpression {
+    parameter: String,
+    text: String,
+    /// The other names in the expression, with their values.
+    names: Value,
+}
+
+impl Object for RowExpression {}
+
+/// Registers the filters.
+pub(super) fn add_to(engine: &mut Environment<'_>) {
+    engine.add_function(FUNCTION, |parameter: String, text: String, names: Value| {
+        Value::from_object(RowExpression { parameter, text, names })
+    });
+    engine.add_filter("each", |state: &State, rows: &Value, expression: &Value| {
+        Ok::<_, Error>(evaluate(state, rows, expression)?.into_iter().map(|(_, result)| result).collect::<Value>())
+    });
+    engine.add_filter("where", |state: &State, rows: &Value, expression: &Value| {
+        let matching = evaluate(state, rows, expression)?.into_iter().filter(|(_, result)| result.is_true());
+        Ok::<_, Error>(matching.map(|(row, _)| row).collect::<Value>())
+    });
+}
+
+/// Each row with the value of the expression for it.
+fn evaluate(state: &State, rows: &Value, expression: &Value) -> Result<Vec<(Value, Value)>, Error> {
+    let Some(RowExpression { parameter, text, names }) = expression.downcast_object_ref() else {
+        return Err(failed("`where` and `each` take the name of a `let` with one parameter"));
+    };
+    // Missing data must not look like a list without offenders.
+    if !matches!(rows.kind(), ValueKind::Seq | ValueKind::Iterable) {
+        return Err(failed("`where` and `each` need a list"));
+    }
+    let depth = state.lookup(DEPTH).and_then(|depth| u64::try_from(depth).ok()).unwrap_or(0);
+    if depth >= MAX_DEPTH || parameter.contains(|c: char| !c.is_ascii_alphanumeric() && c != '_') || parameter == DEPTH
+    {
+        return Err(failed("`where` and `each` can be nested four times at most"));
+    }
+    let results = Arc::new(Mutex::new(Vec::new()));
+    let kept = Arc::clone(&results);
+    let keep = Value::from_function(move |row: Value, result: Value| {
+        if result.is_undefined() {
+            return Err(Error::new(ErrorKind::UndefinedError, "the expression is undefined for a row"));
+        }
+        kept.lock().unwrap_or_else(PoisonError::into_inner).push((row, result));
+        Ok("")
+    });
+    // One loop for all rows, so that the engine counts the work of all of them together.
+    let source = format!("{{% for {parameter} in _rows %}}{{{{ _keep({parameter}, ({text})) }}}}{{% endfor %}}");
+    super::scan::template(&source).map_err(|error| failed(&error.message))?;
+    let own = Value::from_pairs([("_rows", rows.clone()), ("_keep", keep), (DEPTH, Value::from(depth + 1))]);
+    let context = minijinja::value::merge_maps([names.clone(), own]);
+    let engine: &Environment<'_> = state.env();
+    // A place in this loop is no place in the module's text, so the error is made anew.
+    let without_place = |error: Error| Error::new(error.kind(), error.detail().unwrap_or("it fails").to_owned());
+    let template = engine.template_from_str(&source).map_err(without_place)?;
+    let rendered = template.render_captured(context).map_err(without_place)?;
+    state.consume_fuel(rendered.state().fuel_levels().map_or(0, |(used, _)| used))?;
+    Ok(std::mem::take(&mut *results.lock().unwrap_or_else(PoisonError::into_inner)))
+}
+
+fn failed(message: &str) -> Error {
+    Error::new(ErrorKind::InvalidOperation, message.to_owned())
+}

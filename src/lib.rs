@@ -37,6 +37,8 @@ pub mod apply;
 #[cfg(feature = "io")]
 pub mod artifact;
 #[cfg(feature = "io")]
+pub mod cases;
+#[cfg(feature = "io")]
 pub mod cli;
 #[cfg(feature = "io")]
 pub mod host;

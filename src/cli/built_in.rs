@@ -32,3 +32,13 @@ pub(crate) fn list(folder: &str) -> Option<Result<Vec<String>, String>> {
     });
     Some(names.ok_or_else(|| "no such folder".to_owned()))
 }
+
+/// The paths of all files in a folder below [`FOLDER`], and in its folders.
+pub(crate) fn paths_below(folder: &str) -> Vec<String> {
+    let (mut paths, mut folders) = (Vec::new(), Vec::from_iter(MODULES.get_dir(folder)));
+    while let Some(folder) = folders.pop() {
+        paths.extend(folder.files().map(|file| file.path().to_string_lossy().into_owned()));
+        folders.extend(folder.dirs());
+    }
+    paths
+}

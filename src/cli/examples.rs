@@ -204,7 +204,14 @@ Examples:
 pub(super) const MODULES: &str = "\
 Examples:
   esplan modules                       list every module with its origin and tested versions
-  esplan modules copy MODULE           copy a module into the folder `modules`, to change it";
+  esplan modules copy MODULE           copy a module into the folder `modules`, to change it
+  esplan modules test                  run the cases of all modules";
+
+/// `esplan modules test`.
+pub(super) const MODULES_TEST: &str = "\
+Examples:
+  esplan modules test MODULE           run the cases of one module
+  esplan modules test --strict         also fail if a gate or rule lacks a case that holds, or one that fails";
 
 /// `esplan init`.
 pub(super) const INIT: &str = "\

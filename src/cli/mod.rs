@@ -31,6 +31,7 @@ mod load;
 mod lock;
 mod lost_lock;
 mod manual;
+mod module_tests;
 mod module_updates;
 mod modules;
 mod observe;
@@ -70,7 +71,7 @@ pub fn esplan() -> Exit {
             Some(EsplanCommand::Init(flags)) => init::init(&args.common, flags, &terminal).await,
             Some(EsplanCommand::Lock(flags)) => lock::lock(&args.common, flags, &terminal).await,
             Some(EsplanCommand::Recover(flags)) => recover::recover(&args.common, flags, &terminal).await,
-            Some(EsplanCommand::Modules(flags)) => modules::modules(&args.common, flags, &terminal),
+            Some(EsplanCommand::Modules(flags)) => modules::modules(&args.common, flags, &terminal).await,
             Some(EsplanCommand::Gates { format, selection, waive }) => {
                 gates::gates(&args.common, selection, waive, *format, &terminal).await
             }

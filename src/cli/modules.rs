@@ -5,8 +5,9 @@ use super::exit::Exit;
 use super::files::DiskFiles;
 use super::flags::CommonFlags;
 use super::format::PlainFormat;
-use super::load;
+use super::module_tests::{self, ModuleTestFlags};
 use super::terminal::Terminal;
+use super::{built_in, load};
 use crate::artifact::write_whole;
 use crate::config::{self, ModuleFile, ModuleFolder, ModuleOrigin};
 use crate::diag::Sources;
@@ -36,12 +37,15 @@ pub enum ModulesCommand {
         /// The module.
         module: String,
     },
+    /// Run the cases in `modules/MODULE/tests`, without hosts or a network.
+    Test(ModuleTestFlags),
 }
 
-/// Lists the modules, or copies one.
-pub(crate) fn modules(common: &CommonFlags, flags: &ModulesFlags, terminal: &Terminal) -> Result<Exit, CliError> {
+/// Lists the modules, copies one, or tests them.
+pub(crate) async fn modules(common: &CommonFlags, flags: &ModulesFlags, terminal: &Terminal) -> Result<Exit, CliError> {
     match &flags.command {
         Some(ModulesCommand::Copy { module }) => copy(common, module, terminal),
+        Some(ModulesCommand::Test(flags)) => module_tests::test(common, flags, terminal).await,
         None => {
             let modules = with_folders(common)?;
             terminal.print(&match flags.format {
@@ -106,11 +110,12 @@ fn json(modules: &[(Arc<Module>, ModuleFolder)]) -> String {
     format!("{:#}\n", json!({ "modules": modules }))
 }
 
-/// Copies a module with its templates and fragments. Never overwrites a file with another content.
+/// Copies a module with its templates, fragments and cases. Never overwrites a file with another content.
 fn copy(common: &CommonFlags, name: &str, terminal: &Terminal) -> Result<Exit, CliError> {
     let mut sources = Sources::new();
     let (found, mistakes) = config::load_module_files(&DiskFiles, name, load::module_folders(common)?, &mut sources);
-    let files = found.map(|found| found.files).ok_or_else(|| CliError::from_diagnostics(mistakes, &sources))?;
+    let mut files = found.map(|found| found.files).ok_or_else(|| CliError::from_diagnostics(mistakes, &sources))?;
+    files.extend(built_in_cases(&files));
     let folder = common.modules.clone().unwrap_or_else(|| load::beside(&common.file, "modules"));
     let own_file = format!("{name}.kdl");
     // Another module may have brought the same fragment.
@@ -130,4 +135,15 @@ fn copy(common: &CommonFlags, name: &str, terminal: &Terminal) -> Result<Exit, C
     }
     terminal.print(&format!("{}: {} of {name}\n", folder.display(), count(files.len(), "file")));
     Ok(Exit::Done)
+}
+
+/// The files in the folders of a built-in module's cases. None if the module is another one than that of this release.
+fn built_in_cases(module_files: &[ModuleFile]) -> Vec<ModuleFile> {
+    let read = |path: &str| built_in::read(&format!("{}/{path}", built_in::FOLDER))?.ok();
+    let is_of_release = module_files.iter().all(|file| read(&file.path) == Some(&file.bytes));
+    let Some(first) = module_files.first().filter(|_| is_of_release) else { return Vec::new() };
+    let paths = config::case_folders(module_files).into_iter().flat_map(|folder| built_in::paths_below(&folder));
+    paths
+        .filter_map(|path| Some(ModuleFile { module: first.module.clone(), bytes: read(&path)?.to_vec(), path }))
+        .collect()
 }

@@ -2,8 +2,8 @@
 
 use super::modules::{KnownModule, Library};
 use super::reader::Cx;
-use super::{Files, Loaded, ModuleSearchPath, Reach, read};
-use crate::diag::{Diagnostics, Sources};
+use super::{Files, Loaded, ModuleSearchPath, ModuleWithFiles, Reach, load_module_files, read};
+use crate::diag::{Diag, Diagnostics, Sources};
 use crate::model::ModuleName;
 use std::collections::BTreeMap;
 
@@ -33,6 +33,26 @@ impl KnownModules {
             Some((name, KnownModule { module, files }))
         });
         Self { modules: known.collect(), folders, sources }
+    }
+
+    /// The texts to which the places in the modules refer.
+    pub const fn sources(&self) -> &Sources {
+        &self.sources
+    }
+
+    /// One of the modules.
+    ///
+    /// # Errors
+    /// Its mistakes with their texts, or that there is no such module.
+    pub fn module(&self, files: &dyn Files, name: &str) -> Result<ModuleWithFiles, Vec<Diag>> {
+        if let Some(KnownModule { module, files }) =
+            ModuleName::new(name).ok().and_then(|name| self.modules.get(&name)).cloned()
+        {
+            return Ok(ModuleWithFiles { module, files });
+        }
+        let mut sources = Sources::new();
+        let (found, mistakes) = load_module_files(files, name, self.folders.clone(), &mut sources);
+        found.ok_or_else(|| mistakes.into_reports(&sources))
     }
 
     /// Like [`super::load`]. Also returns the texts to which the result refers.

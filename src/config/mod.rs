@@ -4,6 +4,7 @@
 //! ranges, includes and the number of reports are limited.
 
 mod body;
+mod cases;
 mod cluster;
 mod files;
 mod fragments;
@@ -25,6 +26,7 @@ mod typed;
 mod values;
 mod written;
 
+pub use cases::{case_folders, load_cases};
 pub use cluster::accept::expired;
 pub use cluster::folders::is_folder;
 pub use cluster::ids::uses_number;

@@ -2,6 +2,7 @@
 
 use super::context;
 use super::draft::{Declaration, InstanceDraft};
+use super::missing_secrets::missing_secrets;
 use super::neighbours::{Neighbours, ServiceContexts};
 use super::refusals::refuse;
 use super::render::{RenderedFile, Renderer, Sealed};
@@ -39,6 +40,7 @@ pub(super) fn all(
     let mut service_contexts = ServiceContexts::new(declaration.cluster, neighbours);
     for draft in drafts.values().filter(|draft| draft.sound && !draft.module.jobs.is_empty()) {
         let Some(names) = service_contexts.of(draft, mistakes) else { continue };
+        missing_secrets(draft, names, secrets, mistakes);
         let mut refused = false;
         for (name, spec) in &draft.module.jobs {
             let needs = spec.needs.iter().flat_map(|need| services(&need.value)).collect();

@@ -21,6 +21,7 @@ mod json_line;
 mod keys;
 mod launch;
 mod live;
+mod missing_secrets;
 mod neighbours;
 mod paths;
 mod phase_rendering;

@@ -6,6 +6,7 @@ use super::draft::{self, Declaration, InstanceDraft, remembered};
 use super::free;
 use super::host_requirements::RenderedRequirements;
 use super::launch::LAUNCHER;
+use super::missing_secrets::missing_secrets;
 use super::neighbours::{Neighbours, ServiceContexts};
 use super::refusals::refuse;
 use super::render::Renderer;
@@ -72,8 +73,9 @@ fn instances(
     let mut instances = BTreeMap::new();
     for draft in drafts.values().filter(|draft| draft.module.process.is_some() && draft.sound) {
         let Some(names) = service_contexts.of(draft, mistakes) else { continue };
+        missing_secrets(draft, names, secrets, mistakes);
         let layer = layers.entry(draft.common.number).or_insert_with(|| RenderLayer::new(draft, names, secrets));
-        if let Some(instance) = layer.instance(cluster, draft, neighbours.peers(draft), scheduled, secrets, mistakes) {
+        if let Some(instance) = layer.instance(cluster, draft, neighbours.peers(draft), scheduled, mistakes) {
             instances.insert(draft.id.clone(), instance);
         }
     }
@@ -163,10 +165,8 @@ impl RenderLayer {
         draft: &InstanceDraft<'_>,
         peers: (String, SharedValue),
         scheduled: &ScheduledJobs<'_>,
-        secrets: &IndexMap<String, Secret>,
         mistakes: &mut Diagnostics,
     ) -> Option<Instance> {
-        missing_secrets(draft, secrets, mistakes);
         let watched = Watched::new(
             draft.own_names().into_iter().chain([peers]).chain(scheduled.names(draft.module, &draft.id.host)),
         );
@@ -277,19 +277,6 @@ fn definition(
     // A changed entry needs no restart: supervisord reads it at each start, and systemd at any time.
     let entry = DesiredFile { on_change: OnChange::Nothing, ..files::fixed(kind.entry(), entry, 0o644) };
     Some(ProcessDefinition { process: Arc::new(process), files: [launcher, entry] })
-}
-
-fn missing_secrets(draft: &InstanceDraft<'_>, secrets: &IndexMap<String, Secret>, mistakes: &mut Diagnostics) {
-    let params = free::with_secrets(&draft.common.params, draft.role, &draft.id.host);
-    for (name, secret) in
-        params.iter().flat_map(|(name, value)| value.secrets().into_iter().map(move |one| (name, one)))
-    {
-        if !secrets.contains_key(&secret.0) {
-            let message = format!("the secret `{}` has no value", secret.0);
-            let diag = Diag::at(Code::Unresolved, draft.role.span, message).label(format!("`{name}` uses it"));
-            mistakes.push(diag.help("declare its source in `secrets`, and check that the source can be read"));
-        }
-    }
 }
 
 fn process(

@@ -1,9 +1,21 @@
-//! Which instances a probe is about.
+//! What the requests to a service need to know of an instance.
 
 use super::Instance;
-use crate::model::{Probe, ProbeKind};
+use crate::expr::ExprError;
+use crate::model::{DrainSetting, Probe, ProbeKind};
+use serde_json::{Value, json};
 
 impl Instance {
+    /// The value that a drain of this instance gives to a setting which has `value`; `None` if it stays as it is.
+    ///
+    /// # Errors
+    /// When the module's expression can't be evaluated.
+    pub fn drained_value(&self, moved: &DrainSetting, value: &Value) -> Result<Option<Value>, ExprError> {
+        let names = json!({ "value": value, "leaving": self.id.to_string() });
+        let to = self.context.with(&names).eval(&moved.to.0)?;
+        Ok(Some(to).filter(|to| !to.is_null() && to != value))
+    }
+
     /// Whether a probe is about this instance. It is not if the instance does not listen on the probe's port, by the
     /// condition that the module has for it. A program is about all instances, unless it names a port.
     pub fn is_probed_by(&self, probe: &Probe) -> bool {

@@ -9,7 +9,8 @@ pub(super) fn refuse(draft: &InstanceDraft<'_>, renderer: &mut Renderer<'_>) -> 
     for refusal in &draft.module.refusals {
         if renderer.holds(Some(&refusal.when))? {
             let says = renderer.text(&refusal.says)?;
-            renderer.report(Diag::at(Code::Unsupported, draft.role.span, says).help(refusal.help.clone()));
+            let diag = Diag::at(Code::Unsupported, draft.role.span, says).help(refusal.help.clone());
+            renderer.report(diag.by_rule(refusal.when.0.span));
             return Some(true);
         }
     }

@@ -36,6 +36,8 @@ pub struct Diag {
     /// Other places of the same mistake. Those in the same text are shown in the same excerpt, with their label or,
     /// without one, their message. The others are shown below.
     pub related: Vec<Diag>,
+    /// The place of the module's rule that has caused it. Reports don't show it.
+    pub rule: Option<Span>,
     /// Whether this is a related place of another diagnostic.
     note: bool,
     text: Option<Arc<NamedSource<String>>>,
@@ -51,6 +53,7 @@ impl Diag {
             label: String::new(),
             help: None,
             related: Vec::new(),
+            rule: None,
             note: false,
             text: None,
         }
@@ -72,6 +75,13 @@ impl Diag {
     #[must_use]
     pub fn help(mut self, help: impl Into<String>) -> Self {
         self.help = Some(help.into());
+        self
+    }
+
+    /// Sets the rule that has caused it.
+    #[must_use]
+    pub const fn by_rule(mut self, rule: Span) -> Self {
+        self.rule = Some(rule);
         self
     }
 

@@ -3,6 +3,7 @@
 mod adopt;
 mod artifact;
 mod bundle;
+mod case;
 mod cluster;
 mod conflict;
 mod connection;
@@ -37,6 +38,10 @@ mod version;
 pub use adopt::{AdoptSpec, ConfigPlace, DataPlace, Recognition, Unfit, VersionPlace};
 pub use artifact::{Artifact, ArtifactSource, Plugins, SourceKind};
 pub use bundle::Bundle;
+pub use case::{
+    AnswerContent, CaseAnswer, CaseGate, Expectation, Expected, ExpectedText, ExpectedVerdict, GivenMetadata,
+    GivenPartition, GivenQuorum, ModuleCase,
+};
 pub use cluster::{AcceptedEdit, CanaryScope, Cluster, OnFailure, Rollout, SecretSource, SecretSpec, VersionSpec};
 pub use conflict::{Conflict, FileConflicts};
 pub use connection::{Auth, Connection, LoginStep, Tls};

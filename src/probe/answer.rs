@@ -51,6 +51,11 @@ impl Answer {
         Self { text, body, kv, ..self }
     }
 
+    /// This answer with that of the request that followed it. If the second one is no success, only it counts.
+    pub(super) fn followed_by(self, second: Self) -> Self {
+        if second.is_plain_success() { Self { also: second.body, ..self } } else { second }
+    }
+
     /// Whether the service reports that it can't serve now.
     pub(super) fn is_server_error(&self) -> bool {
         self.headers.is_some() && self.status.is_some_and(|status| status >= 500)

@@ -36,8 +36,7 @@ impl Exchange<'_> {
     pub(super) async fn answer(&self, request: &ProbeRequest) -> Result<Answer, ProbeError> {
         let answer = self.send(request).await?;
         let Some(further) = request.further().filter(|_| answer.is_plain_success()) else { return Ok(answer) };
-        let second = self.send(&further).await?;
-        if second.is_plain_success() { Ok(Answer { also: second.body, ..answer }) } else { Ok(second) }
+        Ok(answer.followed_by(self.send(&further).await?))
     }
 
     async fn send(&self, request: &ProbeRequest) -> Result<Answer, ProbeError> {

@@ -7,6 +7,7 @@
 
 mod acls;
 mod configs;
+mod given;
 mod quorum;
 mod sasl;
 mod spare;
@@ -14,6 +15,7 @@ mod topics;
 
 pub(super) use acls::DeclaredAcls;
 pub(super) use configs::{BrokerConfigs, ConfigChanges};
+pub(super) use given::given_body;
 pub(super) use topics::DeclaredTopics;
 
 use super::answer::{Answer, ProbeError};

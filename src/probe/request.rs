@@ -91,6 +91,22 @@ impl ProbeRequest {
         Some(Self::Http { port: *port, http: also.clone(), also: None })
     }
 
+    /// The whole request, as test cases of modules name it: `PUT /path BODY`, a line, or the words of a command.
+    pub(super) fn in_full(&self) -> String {
+        match self {
+            Self::Http { http, .. } => {
+                format!("{} {} {}", method_word(http.method), http.path, http.body.as_deref().unwrap_or_default())
+            }
+            Self::Tcp { line, .. } => line.clone().unwrap_or_default(),
+            Self::Exec { words } => words.join(" "),
+            Self::Kafka { extras, .. } => {
+                let changes = extras.broker.iter().flat_map(|broker| &broker.changes);
+                let changes = changes.map(|(name, value)| format!("{name}={}", value.as_deref().unwrap_or("null")));
+                format!("{self} {}", changes.collect::<Vec<_>>().join(" "))
+            }
+        }
+    }
+
     /// Whether sending it to a second instance, while the first one has not answered yet, changes nothing.
     pub(super) fn only_reads(probe: &Probe) -> bool {
         match &probe.kind {
@@ -110,13 +126,7 @@ impl fmt::Display for ProbeRequest {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Http { port, http, .. } => {
-                let method = match http.method {
-                    HttpMethod::Get => "GET",
-                    HttpMethod::Put => "PUT",
-                    HttpMethod::Post => "POST",
-                    HttpMethod::Delete => "DELETE",
-                };
-                write!(f, "{method} :{port}{}", printable(&http.path, 120))
+                write!(f, "{} :{port}{}", method_word(http.method), printable(&http.path, 120))
             }
             Self::Tcp { port, line: Some(line) } => write!(f, "`{}` on port {port}", printable(line, 60)),
             Self::Tcp { port, line: None } => write!(f, "port {port}"),
@@ -131,6 +141,15 @@ impl fmt::Display for ProbeRequest {
                 (None, None) => write!(f, "metadata on port {port}"),
             },
         }
+    }
+}
+
+const fn method_word(method: HttpMethod) -> &'static str {
+    match method {
+        HttpMethod::Get => "GET",
+        HttpMethod::Put => "PUT",
+        HttpMethod::Post => "POST",
+        HttpMethod::Delete => "DELETE",
     }
 }
 

@@ -1,11 +1,9 @@
 //! Which instances a probe is sent to, and the verdict over their answers.
 
 use super::answer::{Answer, ProbeError, entry};
-use super::dial::Dial;
-use super::exchange::Exchange;
 use super::judge::{self, ProbeAnswer};
 use super::request::ProbeRequest;
-use super::shared_answers::SharedAnswers;
+use super::source::AnswerSource;
 use super::target::ProbedInstance;
 use crate::desired::{Instance, Platform};
 use crate::expr::Context;
@@ -15,7 +13,7 @@ use futures::future::BoxFuture;
 use futures::stream::{FuturesUnordered, StreamExt as _};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeSet;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
 /// Most instances that are probed at the same time.
 const AT_ONCE: usize = 16;
@@ -28,9 +26,7 @@ const NO_INSTANCE: &str = "no instance can be probed";
 /// What a question needs for its probes: the instances, and the names that expressions see beside the answers.
 pub(super) struct ProbeScope<'a> {
     pub(super) platform: &'a Platform,
-    pub(super) dial: &'a dyn Dial,
-    /// Answers that other questions need too.
-    pub(super) shared: Option<&'a SharedAnswers>,
+    pub(super) source: &'a AnswerSource,
     /// Instances that may be probed, by name.
     pub(super) members: Vec<&'a Instance>,
     /// Removed instances of the service, which may still run, and may be the only ones that can answer for it: a leader
@@ -156,7 +152,7 @@ impl<'a> ProbeScope<'a> {
             names.insert("service".to_owned(), service);
         }
         names.insert("members".to_owned(), members.into());
-        names.insert("now".to_owned(), now().into());
+        names.insert("now".to_owned(), self.source.now().into());
         names.entry("as_declared").or_insert(true.into());
         instance.context.with(&Value::Object(names))
     }
@@ -171,12 +167,7 @@ impl<'a> ProbeScope<'a> {
         let outcome = match target.and_then(|target| Ok((target, ProbeRequest::render(probe, target, &context)?))) {
             Ok((target, request)) => {
                 request_text = format!("{request_text}: {request}");
-                let (platform, dial, parse, within) = (self.platform, self.dial, probe.parse, probe.timeout);
-                let exchange = Exchange { platform, dial, target, parse, within };
-                match self.shared.filter(|_| ProbeRequest::only_reads(probe)) {
-                    Some(shared) => shared.answer(&exchange, &request).await,
-                    None => exchange.answer(&request).await,
-                }
+                self.source.answer(self.platform, target, probe, &request).await
             }
             Err(error) => Err(error),
         };
@@ -199,7 +190,7 @@ impl<'a> ProbeScope<'a> {
             long: &long,
             instance: names_instance.then(|| reply.instance.id.to_string()),
         };
-        ProbeResult { verdict: answer.judge(), context: Some(context), answer_text: long }
+        ProbeResult { verdict: self.source.judged(probe, answer.judge()), context: Some(context), answer_text: long }
     }
 
     /// Judges the answer of the first member, by name, that gives one. After a server error (HTTP 5xx) the next member
@@ -312,7 +303,7 @@ impl<'a> ProbeScope<'a> {
             long: &long,
             instance: None,
         };
-        let verdict = answer.judge();
+        let verdict = self.source.judged(probe, answer.judge());
         let is_answered = replies.iter().any(|reply| reply.outcome.is_ok());
         ProbeResult { verdict, context: is_answered.then_some(context), answer_text: long }
     }
@@ -356,8 +347,7 @@ impl<'a> ProbeScope<'a> {
         Box::pin(async move {
             let scope = ProbeScope {
                 platform: self.platform,
-                dial: self.dial,
-                shared: self.shared,
+                source: self.source,
                 members,
                 leaving,
                 unhealthy: self.unhealthy,
@@ -369,10 +359,4 @@ impl<'a> ProbeScope<'a> {
             scope.leads(member).await
         })
     }
-}
-
-/// The controller's clock in milliseconds since 1970, for expressions over times that services report.
-fn now() -> u64 {
-    let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
 }

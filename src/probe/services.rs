@@ -1,9 +1,10 @@
 //! [`Services`] by the modules' probes.
 
 use super::dial::Dial;
+use super::given::GivenAnswers;
 use super::judge;
 use super::scope::ProbeScope;
-use super::shared_answers::SharedAnswers;
+use super::source::AnswerSource;
 use crate::desired::{DesiredService, Instance, Platform};
 use crate::host::{HookTime, Question, Services};
 use crate::inventory::{Verdict, printable};
@@ -25,9 +26,7 @@ const STATUS_LINE: usize = 200;
 /// Probes services over a [`Dial`], as their modules declare.
 pub struct Prober {
     platform: Arc<Platform>,
-    dial: Arc<dyn Dial>,
-    /// Answers that several questions of one look need.
-    shared: Option<SharedAnswers>,
+    source: AnswerSource,
     /// Instances that listened elsewhere when they were observed, and now listen where they are declared.
     switched: Mutex<BTreeSet<InstanceId>>,
 }
@@ -35,7 +34,12 @@ pub struct Prober {
 impl Prober {
     /// For the instances of a platform.
     pub fn new(platform: Arc<Platform>, dial: Arc<dyn Dial>) -> Self {
-        Self { platform, dial, shared: None, switched: Mutex::default() }
+        Self { platform, source: AnswerSource::Network { dial, shared: None }, switched: Mutex::default() }
+    }
+
+    /// For a test case of a module, which has the answers.
+    pub fn with_answers(platform: Arc<Platform>, answers: Arc<GivenAnswers>) -> Self {
+        Self { platform, source: AnswerSource::Case(answers), switched: Mutex::default() }
     }
 
     /// An instance with the ports that it listens on now.
@@ -58,8 +62,7 @@ impl Prober {
         let leaving = removed.filter(|one| members.iter().all(|member| member.id != one.id)).collect();
         ProbeScope {
             platform: &self.platform,
-            dial: &*self.dial,
-            shared: self.shared.as_ref(),
+            source: &self.source,
             members,
             leaving,
             unhealthy: const { &BTreeSet::new() },
@@ -213,8 +216,8 @@ impl Services for Prober {
 
     fn for_one_look(&self) -> Option<Arc<dyn Services>> {
         let switched = self.switched.lock().unwrap_or_else(PoisonError::into_inner).clone();
-        let (platform, dial) = (Arc::clone(&self.platform), Arc::clone(&self.dial));
-        Some(Arc::new(Self { platform, dial, shared: Some(SharedAnswers::default()), switched: Mutex::new(switched) }))
+        let (platform, source) = (Arc::clone(&self.platform), self.source.for_one_look());
+        Some(Arc::new(Self { platform, source, switched: Mutex::new(switched) }))
     }
 
     async fn unhealthy(&self, service: &ServiceName, members: &[InstanceId]) -> BTreeSet<InstanceId> {

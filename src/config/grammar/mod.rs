@@ -89,7 +89,7 @@ impl Spec {
         Self { name, about, args: &[], props: &[], block: &[], times: Times::Once }
     }
 
-    const fn word(name: &'static str, about: &'static str) -> Self {
+    pub(super) const fn word(name: &'static str, about: &'static str) -> Self {
         Self::new(Called::Word(name), about)
     }
 
@@ -97,15 +97,15 @@ impl Spec {
         Self { times: Times::Many, ..Self::new(Called::Any(name), about) }
     }
 
-    const fn args(self, args: &'static [Field]) -> Self {
+    pub(super) const fn args(self, args: &'static [Field]) -> Self {
         Self { args, ..self }
     }
 
-    const fn props(self, props: &'static [&'static [Field]]) -> Self {
+    pub(super) const fn props(self, props: &'static [&'static [Field]]) -> Self {
         Self { props, ..self }
     }
 
-    const fn block(self, block: &'static [&'static Self]) -> Self {
+    pub(super) const fn block(self, block: &'static [&'static Self]) -> Self {
         Self { block, ..self }
     }
 
@@ -113,7 +113,7 @@ impl Spec {
         Self { times: Times::Needed, ..self }
     }
 
-    const fn many(self) -> Self {
+    pub(super) const fn many(self) -> Self {
         Self { times: Times::Many, ..self }
     }
 
@@ -152,12 +152,12 @@ impl Field {
     }
 
     /// A required value or property.
-    const fn need(name: &'static str, kind: &'static str, about: &'static str) -> Self {
+    pub(super) const fn need(name: &'static str, kind: &'static str, about: &'static str) -> Self {
         Self::new(Called::Word(name), kind, Absent::Mistake, about)
     }
 
     /// An optional value or property, and what applies without it.
-    const fn or(name: &'static str, kind: &'static str, means: &'static str, about: &'static str) -> Self {
+    pub(super) const fn or(name: &'static str, kind: &'static str, means: &'static str, about: &'static str) -> Self {
         Self::new(Called::Word(name), kind, Absent::Means(means), about)
     }
 
@@ -167,7 +167,7 @@ impl Field {
     }
 
     /// Any number of values, or of properties whose names the author chooses.
-    const fn several(name: &'static str, kind: &'static str, about: &'static str) -> Self {
+    pub(super) const fn several(name: &'static str, kind: &'static str, about: &'static str) -> Self {
         Self::new(Called::Any(name), kind, Absent::Several, about)
     }
 }

@@ -1,0 +1,76 @@
+//! The platform of a case. Its software is not fetched, and its secrets have no values.
+
+use crate::config::{Files, KnownModules, Loaded};
+use crate::desired::{self, Platform};
+use crate::diag::{Diag, Diagnostics};
+use crate::lock::{Lock, LockKey, Locked};
+use crate::model::{Bundle, Cluster, Digest, Secret};
+
+/// The name of a case's `cluster.kdl` in reports.
+const FILE: &str = "(declaration)";
+
+/// A declaration that can be rendered.
+pub(super) struct CasePlatform {
+    pub(super) loaded: Loaded,
+    pub(super) platform: Platform,
+}
+
+/// Reads and renders a declaration. The error has its mistakes, with their texts.
+pub(super) fn render(
+    files: &dyn Files,
+    modules: &KnownModules,
+    folder: &str,
+    text: &str,
+) -> Result<CasePlatform, Vec<Diag>> {
+    let path = format!("{folder}/{FILE}");
+    let (loaded, mistakes, sources) = modules.load(&CaseFiles { files, folder, path: &path, text }, &path);
+    let reports = |mistakes: Diagnostics| mistakes.into_reports(&sources);
+    let loaded = loaded.ok_or_else(|| reports(mistakes))?;
+    let without_value = |name: &String| (name.clone(), Secret::sealed(Digest::of(name.as_bytes())));
+    let secrets = loaded.cluster.secrets.keys().map(without_value).collect();
+    let (platform, mistakes) = desired::expand(&loaded, &lock(&loaded.cluster), Digest::of(b""), &secrets);
+    Ok(CasePlatform { platform: platform.ok_or_else(|| reports(mistakes))?, loaded })
+}
+
+/// A lock with a made-up bundle for every version in the file.
+pub(super) fn lock(cluster: &Cluster) -> Lock {
+    let of_roles =
+        cluster.roles.iter().flat_map(|role| &role.versions).map(|(module, version)| (module, None, version));
+    let of_cluster = cluster.versions.iter().flat_map(|(module, spec)| {
+        let plugins = spec.plugins.iter().map(move |(plugin, version)| (module, Some(plugin.clone()), version));
+        plugins.chain([(module, None, &spec.version)])
+    });
+    let mut lock = Lock::default();
+    for (module, plugin, version) in of_roles.chain(of_cluster) {
+        let into = plugin.as_ref().map(|plugin| format!("plugins/{plugin}")).unwrap_or_default();
+        let key = LockKey { module: module.clone(), plugin, version: version.value.clone() };
+        let name = key.to_string().replace(' ', "-");
+        let bundle = Bundle { bundle: Digest::of(name.as_bytes()), name, size: 1, into };
+        lock.artifacts
+            .insert(key, Locked { source: String::new(), files: Vec::new(), bundle: Some(bundle), system: None });
+    }
+    lock
+}
+
+/// The files that a case sees.
+struct CaseFiles<'a> {
+    files: &'a dyn Files,
+    folder: &'a str,
+    path: &'a str,
+    text: &'a str,
+}
+
+impl Files for CaseFiles<'_> {
+    /// A file beside the case that does not exist, such as a certificate, has the text `<file NAME>`.
+    fn read(&self, path: &str, limit: u64) -> Result<Vec<u8>, String> {
+        if path == self.path {
+            return Ok(self.text.as_bytes().to_vec());
+        }
+        let made_up = || Some(format!("<file {}>", path.strip_prefix(self.folder)?.strip_prefix('/')?).into_bytes());
+        self.files.read(path, limit).or_else(|why| made_up().ok_or(why))
+    }
+
+    fn list(&self, folder: &str) -> Result<Vec<String>, String> {
+        self.files.list(folder)
+    }
+}

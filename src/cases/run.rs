@@ -1,0 +1,236 @@
+//! Runs one case.
+
+use super::converged::converged;
+use super::coverage::{Coverage, Decided};
+use super::declaration::{self, CasePlatform};
+use super::probed::CaseProbes;
+use super::rendered::{self, RenderedParts};
+use super::text::{Unmet, compare, compare_verdict, has};
+use crate::config::{Files, KnownModules};
+use crate::desired::{Instance, Platform};
+use crate::diag::{Diag, Spanned};
+use crate::inventory::{self, Inventory, Observation};
+use crate::model::{Expectation, Expected, ExpectedVerdict, InstanceId, Module, ModuleCase, UpgradeStep};
+use crate::plan::{self, Plan, PlanInput, PlanOptions, PlanReport};
+use crate::probe::{GivenAnswers, Prober, is_named};
+use crate::render::{self, DiffStyle, TextOptions};
+use std::sync::Arc;
+
+/// A case with its module.
+pub(super) struct CaseRun<'a> {
+    pub(super) files: &'a dyn Files,
+    pub(super) modules: &'a KnownModules,
+    pub(super) module: &'a Module,
+    pub(super) case: &'a ModuleCase,
+}
+
+/// An accepted declaration on its hosts.
+struct CaseWorld {
+    platform: Arc<Platform>,
+    /// `None` without `before`.
+    inventory: Option<Inventory>,
+    /// The instances of the module, also removed ones and those without a process, by name.
+    own_instances: Vec<InstanceId>,
+    answers: Arc<GivenAnswers>,
+    prober: Prober,
+}
+
+impl CaseRun<'_> {
+    /// What is not as expected, each at its place.
+    pub(super) async fn run(&self, coverage: &mut Coverage<'_>) -> Vec<Spanned<String>> {
+        let declared = self.render(&self.case.declaration);
+        let refusals = declared.as_ref().map_or_else(Clone::clone, |declared| declared.platform.file_conflicts.diags());
+        let of_case = |message| vec![Spanned::new(message, self.case.name.span)];
+        let declared = match declared {
+            _ if !self.case.refused.is_empty() => return self.compare_refusals(&refusals, coverage),
+            Ok(declared) if refusals.is_empty() => declared,
+            _ => return of_case(format!("the declaration is refused:\n{}", in_words(&refusals))),
+        };
+        coverage.accepted(&declared.loaded.cluster);
+        let world = match self.world(declared) {
+            Ok(world) => world,
+            Err(failure) => return vec![failure],
+        };
+        let mut failures = Vec::new();
+        for expectation in &self.case.expectations {
+            let unmet = self.check(&world, expectation, coverage).await.err();
+            failures.extend(unmet.map(|message| Spanned::new(message, expectation.span)));
+        }
+        failures
+    }
+
+    fn render(&self, text: &str) -> Result<CasePlatform, Vec<Diag>> {
+        declaration::render(self.files, self.modules, &self.case.folder, text)
+    }
+
+    fn compare_refusals(&self, refusals: &[Diag], coverage: &mut Coverage<'_>) -> Vec<Spanned<String>> {
+        let mut failures = Vec::new();
+        for part in &self.case.refused {
+            let says_it = |refusal: &&Diag| {
+                has(&refusal.message, part) || refusal.help.as_ref().is_some_and(|help| has(help, part))
+            };
+            let message = match refusals.iter().find(says_it) {
+                Some(refusal) => {
+                    for rule in refusal.related.iter().filter_map(|related| related.span).chain(refusal.rule) {
+                        coverage.decided(Decided::At(rule), false);
+                    }
+                    continue;
+                }
+                None if refusals.is_empty() => "the declaration should be refused, and is accepted".to_owned(),
+                None => format!("the refusal should say `{}`, and says:\n{}", part.value, in_words(refusals)),
+            };
+            failures.push(Spanned::new(message, part.span));
+        }
+        failures
+    }
+
+    fn world(&self, CasePlatform { loaded, mut platform }: CasePlatform) -> Result<CaseWorld, Spanned<String>> {
+        let mut inventory = None;
+        if let Some(before) = &self.case.before {
+            let refused = |refusals: Vec<Diag>| format!("`before` is refused:\n{}", in_words(&refusals));
+            let before =
+                self.render(before).map_err(|refusals| Spanned::new(refused(refusals), self.case.name.span))?;
+            let observed = self.observed(&before.platform);
+            platform = platform.with_observed(&observed, &|name| before.loaded.modules.get(name).cloned());
+            inventory = Some(observed);
+        }
+        let all_instances = || platform.declared.keys().chain(platform.removed.keys());
+        let targets = self.case.down.iter().chain(self.case.answers.iter().flat_map(|answer| &answer.on));
+        if let Some(unknown) = targets.into_iter().find(|name| !all_instances().any(|id| is_named(id, name))) {
+            return Err(Spanned::new(format!("`{}` names no instance of the case", unknown.value), unknown.span));
+        }
+        let roles = loaded.cluster.roles.iter().filter(|role| role.module.value == self.module.name.value);
+        let declared =
+            roles.flat_map(|role| role.hosts.iter().map(|host| InstanceId::new(role.id.clone(), host.value.clone())));
+        let removed = platform.removed.values().filter(|one| one.module.name.value == self.module.name.value);
+        let mut own_instances: Vec<InstanceId> = declared.chain(removed.map(|one| one.id.clone())).collect();
+        own_instances.sort();
+        let down = self.case.down.iter().map(|name| name.value.clone()).collect();
+        let (platform, answers) = (Arc::new(platform), Arc::new(GivenAnswers::new(self.case.answers.clone(), down)));
+        let prober = Prober::with_answers(Arc::clone(&platform), Arc::clone(&answers));
+        Ok(CaseWorld { platform, inventory, own_instances, answers, prober })
+    }
+
+    /// Hosts that run a platform, with the files that the case has found in its data.
+    fn observed(&self, platform: &Platform) -> Inventory {
+        let mut inventory = converged(platform);
+        for host in inventory.hosts.values_mut() {
+            let Observation::Seen(host) = host else { continue };
+            host.instances.values_mut().for_each(|instance| instance.found.extend(self.case.found.iter().cloned()));
+        }
+        inventory
+    }
+
+    async fn check(&self, world: &CaseWorld, expectation: &Expectation, coverage: &mut Coverage<'_>) -> Unmet {
+        let platform = &*world.platform;
+        let id = || world.subject(expectation);
+        let instance = || id().and_then(|id| platform.instance(id).ok_or_else(|| format!("{id} has no process")));
+        let probes = || {
+            instance().map(|instance| CaseProbes { platform, prober: &world.prober, answers: &world.answers, instance })
+        };
+        match &expectation.expected {
+            Expected::File { path, job, text } => {
+                RenderedParts::of(platform, id()?, job.as_ref())?.file(path, text.as_ref())
+            }
+            Expected::Command { job, text } => RenderedParts::of(platform, id()?, job.as_ref())?.commands(text),
+            Expected::Exports(attributes) => rendered::exports(instance()?, attributes),
+            Expected::Plan(text) => {
+                let (plan, report) = world.plan()?;
+                let options = TextOptions { diff: DiffStyle::None, ..TextOptions::default() };
+                compare("the plan", &render::text(&plan, &report, &options), None, text)
+            }
+            Expected::Status(text) => probes()?.status(text).await,
+            Expected::Gate(gate, verdict) => probes()?.gate(*gate, verdict, coverage).await,
+            Expected::Rule(name, verdict) => match self.module.upgrade.steps.iter().find(|step| step.name == *name) {
+                Some(step) => self.step(world, step, verdict, coverage),
+                None => probes()?.rule(name, verdict, coverage).await,
+            },
+            Expected::Leads(leads) => probes()?.leads(*leads).await,
+            Expected::Reads(setting, value) => probes()?.reads(setting, value).await,
+            Expected::Writes { setting, value, request, verdict } => {
+                probes()?.writes(setting, value, request, verdict).await
+            }
+            Expected::Settled(setting, holds) => probes()?.settled(setting, *holds, coverage).await,
+            Expected::Drain { left, says, request } => probes()?.drain(*left, says.as_deref(), request).await,
+            Expected::Adopt(file, verdict) => self.adopt(instance()?, file, verdict, coverage),
+        }
+    }
+
+    /// A step of `upgrade` holds if the plan is not refused for it.
+    fn step(
+        &self,
+        world: &CaseWorld,
+        step: &UpgradeStep,
+        expected: &ExpectedVerdict,
+        coverage: &mut Coverage<'_>,
+    ) -> Unmet {
+        let (plan, _) = world.plan()?;
+        if !world.own_instances.iter().any(|id| world.is_judged_by(id, step)) {
+            let change = if step.same_version { "a file" } else { "the version" };
+            return Err(format!("the step is not evaluated: `before` must differ in {change}"));
+        }
+        let name = self.module.rule(step.name.as_str());
+        let refusals = plan.refusals.iter().filter(|refusal| refusal.name == name);
+        let messages: Vec<String> =
+            refusals.map(|refusal| format!("{}; help: {}", refusal.message, refusal.help)).collect();
+        compare_verdict("the step", (!messages.is_empty()).then(|| messages.join("\n")).as_deref(), expected)?;
+        coverage.decided(Decided::At(step.when.0.span), messages.is_empty());
+        Ok(())
+    }
+
+    fn adopt(&self, instance: &Instance, file: &str, expected: &ExpectedVerdict, coverage: &mut Coverage<'_>) -> Unmet {
+        let recognition = self.module.adopt.as_ref().ok_or("the module has no `adopt`")?;
+        let mut messages = Vec::new();
+        let mut decided = Vec::new();
+        // One rule at a time, to learn which one refuses.
+        for rule in &recognition.unfit {
+            let mut module = self.module.clone();
+            module.adopt.iter_mut().for_each(|adopt| adopt.unfit = vec![rule.clone()]);
+            let refused = inventory::unfit(&module, Some(file), Some(&instance.ports));
+            decided.push((rule.when.0.span, refused.is_empty()));
+            messages.extend(refused);
+        }
+        compare_verdict("the adoption", (!messages.is_empty()).then(|| messages.join("\n")).as_deref(), expected)?;
+        for (rule, holds) in decided {
+            coverage.decided(Decided::At(rule), holds);
+        }
+        Ok(())
+    }
+}
+
+impl CaseWorld {
+    /// The instance that an expectation is about.
+    fn subject(&self, expectation: &Expectation) -> Result<&InstanceId, String> {
+        let Some(name) = &expectation.on else {
+            return self.own_instances.first().ok_or_else(|| "the case has no role of the module".to_owned());
+        };
+        // The files of a client show what the module exports to it.
+        let mut instances = self.own_instances.iter().chain(self.platform.declared.keys());
+        instances.find(|id| is_named(id, name)).ok_or_else(|| format!("`{}` names no instance of the case", name.value))
+    }
+
+    fn plan(&self) -> Result<(Plan, PlanReport), String> {
+        let inventory = self.inventory.as_ref().ok_or("this needs `before`: what the hosts run")?;
+        Ok(plan::plan(&PlanInput { platform: &self.platform, inventory, options: &PlanOptions::default() }))
+    }
+
+    /// Whether the planner evaluates a step for an instance.
+    fn is_judged_by(&self, id: &InstanceId, step: &UpgradeStep) -> bool {
+        let host = self.inventory.as_ref().and_then(|inventory| inventory.hosts.get(&id.host)?.seen());
+        let observed = host.and_then(|host| host.instances.get(id.role.as_str()));
+        let Some((observed, declared)) = observed.zip(self.platform.declared.get(id)) else { return false };
+        let is_upgraded = observed.version_of(&declared.module).is_some_and(|version| version != declared.version);
+        is_upgraded || step.same_version && observed.current != Some(declared.content_generation)
+    }
+}
+
+/// Reports with their help, one on each line.
+fn in_words(reports: &[Diag]) -> String {
+    let line = |report: &Diag| {
+        let label = if report.label.is_empty() { String::new() } else { format!(" ({})", report.label) };
+        let place = report.place().map(|place| format!("{}:{}: ", place.file, place.line)).unwrap_or_default();
+        let help = report.help.as_ref().map(|help| format!("; help: {help}")).unwrap_or_default();
+        format!("  {place}{}{label}{help}", report.message)
+    };
+    reports.iter().map(line).collect::<Vec<_>>().join("\n")
+}

@@ -1,0 +1,124 @@
+//! `esplan modules test`: runs the cases of modules, and reports them.
+
+use super::error::{CliError, render_diagnostics};
+use super::exit::Exit;
+use super::files::DiskFiles;
+use super::flags::CommonFlags;
+use super::format::PlainFormat;
+use super::terminal::Terminal;
+use super::{built_in, load};
+use crate::cases::{self, CaseResult, ModuleReport, Uncovered};
+use crate::config::{KnownModules, ModuleOrigin};
+use crate::diag::Place;
+use crate::render::count;
+use serde_json::json;
+use std::cell::LazyCell;
+use std::fmt::Write as _;
+
+/// Flags of `esplan modules test`.
+#[derive(Debug, Clone, clap::Args)]
+#[command(after_help = super::examples::MODULES_TEST)]
+pub struct ModuleTestFlags {
+    /// The modules; without any, your own and the built-in ones.
+    #[arg(value_name = "MODULE")]
+    pub names: Vec<String>,
+    /// Also fail if a gate or rule has no case that makes it hold, or none that makes it fail.
+    #[arg(long)]
+    pub strict: bool,
+    /// How to print the results.
+    #[arg(long, value_enum, default_value_t)]
+    pub format: PlainFormat,
+}
+
+pub(super) async fn test(common: &CommonFlags, flags: &ModuleTestFlags, terminal: &Terminal) -> Result<Exit, CliError> {
+    let search_path = load::module_folders(common)?;
+    let (folders, mistakes) = search_path.modules(&DiskFiles);
+    if !mistakes.is_empty() {
+        return Err(CliError::Diagnostics(mistakes));
+    }
+    let in_use = LazyCell::new(|| KnownModules::read(&DiskFiles, search_path.clone()));
+    // Cases are not pinned. Those of this release are about its own modules.
+    let of_release = LazyCell::new(|| KnownModules::read(&DiskFiles, built_in::FOLDER));
+    let names: Vec<&String> =
+        if flags.names.is_empty() { folders.keys().collect() } else { flags.names.iter().collect() };
+    let mut reports = Vec::new();
+    for name in names {
+        let (modules, folder) = match folders.get(name) {
+            Some(folder) if folder.origin == ModuleOrigin::Own => (&*in_use, folder.path.as_str()),
+            Some(_) => (&*of_release, built_in::FOLDER),
+            None => (&*in_use, built_in::FOLDER),
+        };
+        let report = cases::test_module(&DiskFiles, modules, name, folder).await;
+        reports.push(report.map_err(|mistakes| CliError::new(render_diagnostics(&mistakes, terminal.colour())))?);
+    }
+    terminal.print(&match flags.format {
+        PlainFormat::Text => text(&reports),
+        PlainFormat::Json => format!("{:#}\n", json!({ "modules": reports.iter().map(json).collect::<Vec<_>>() })),
+    });
+    if reports.iter().all(|report| report.cases.is_empty()) {
+        let module = flags.names.first().map_or("NAME", String::as_str);
+        return Err(CliError::with_help(
+            "there is no case",
+            format!("write one into modules/{module}/tests/cases.kdl: `esplan manual modules`"),
+        ));
+    }
+    let fails = |report: &ModuleReport| failed(report).next().is_some() || flags.strict && !report.uncovered.is_empty();
+    Ok(if reports.iter().any(fails) { Exit::Error } else { Exit::Done })
+}
+
+fn failed(report: &ModuleReport) -> impl Iterator<Item = &CaseResult> {
+    report.cases.iter().filter(|case| !case.failures.is_empty())
+}
+
+fn text(reports: &[ModuleReport]) -> String {
+    let mut text = String::new();
+    let width = reports.iter().map(|report| report.module.as_str().len()).max().unwrap_or_default();
+    for report in reports {
+        let failures = match failed(report).count() {
+            0 => String::new(),
+            number => format!(", {number} failed"),
+        };
+        _ = writeln!(text, "{:width$}  {}{failures}", report.module.as_str(), count(report.cases.len(), "case"));
+    }
+    for (module, case) in reports.iter().flat_map(|report| failed(report).map(|case| (&report.module, case))) {
+        _ = writeln!(text, "\nfailed: {module}: {}", case.name);
+        for failure in &case.failures {
+            _ = writeln!(text, "  {}\n    {}", at(failure.place.as_ref()), failure.message.replace('\n', "\n    "));
+        }
+    }
+    if reports.iter().any(|report| !report.uncovered.is_empty()) {
+        text.push_str("\nNo case makes these both hold and fail:\n");
+    }
+    for (module, one) in reports.iter().flat_map(|report| report.uncovered.iter().map(|one| (&report.module, one))) {
+        _ = writeln!(text, "  {module}: {} {} ({})", one.name, missing(one), at(one.place.as_ref()));
+    }
+    let all: usize = reports.iter().map(|report| report.cases.len()).sum();
+    let failures = reports.iter().flat_map(failed).count();
+    _ = writeln!(text, "\n{} passed, {failures} failed", all - failures);
+    text
+}
+
+const fn missing(condition: &Uncovered) -> &'static str {
+    match (condition.holds, condition.fails) {
+        (true, _) => "never fails",
+        (false, true) => "never holds",
+        (false, false) => "is never evaluated",
+    }
+}
+
+fn at(place: Option<&Place>) -> String {
+    place.map(|place| format!("{}:{}", place.file, place.line)).unwrap_or_default()
+}
+
+fn json(report: &ModuleReport) -> serde_json::Value {
+    let case = |case: &CaseResult| {
+        let failures = case.failures.iter().map(|one| json!({ "at": at(one.place.as_ref()), "message": one.message }));
+        json!({ "name": case.name, "passed": case.failures.is_empty(), "failures": failures.collect::<Vec<_>>() })
+    };
+    let uncovered = |one: &Uncovered| json!({ "name": one.name, "at": at(one.place.as_ref()), "holds": one.holds, "fails": one.fails });
+    json!({
+        "name": report.module.as_str(),
+        "cases": report.cases.iter().map(case).collect::<Vec<_>>(),
+        "uncovered": report.uncovered.iter().map(uncovered).collect::<Vec<_>>(),
+    })
+}

@@ -1,0 +1,56 @@
+//! The `body` of a probe for a cluster that a test case describes. It has only what the probe asks for.
+
+use super::MetadataExtras;
+use crate::model::{GivenMetadata, GivenPartition, GivenQuorum};
+use serde_json::{Map, Value, json};
+
+/// Milliseconds since the leader heard a member that follows it, and one that is silent.
+const FOLLOWING: u64 = 100;
+const SILENT: u64 = 60_000;
+
+/// The error code of a partition without a leader.
+const LEADER_NOT_AVAILABLE: i16 = 5;
+
+pub(in super::super) fn given_body(metadata: &GivenMetadata, port: u16, extras: &MetadataExtras) -> Value {
+    let broker = |id: &i64| json!({ "id": id, "host": format!("broker-{id}"), "port": port });
+    let mut body = Map::new();
+    body.insert("brokers".into(), metadata.brokers.iter().map(broker).collect());
+    body.insert("controller".into(), metadata.controller.into());
+    body.insert("partitions".into(), metadata.partitions.iter().map(|one| partition(one, extras.spare)).collect());
+    let differences = if extras.change { json!([]) } else { json!(metadata.differences) };
+    body.extend(extras.topics.as_ref().map(|_| ("topics".to_owned(), differences.clone())));
+    body.extend(extras.acls.as_ref().map(|_| ("acls".to_owned(), differences)));
+    if extras.quorum {
+        body.insert("quorum".into(), metadata.quorum.as_ref().map_or(Value::Null, quorum));
+    }
+    if extras.apis {
+        body.insert("apis".into(), metadata.apis.clone().into());
+    }
+    if let Some(broker) = &extras.broker {
+        let mut configs = metadata.configs.clone();
+        configs.extend(broker.changes.iter().map(|(name, value)| (name.clone(), json!(value))));
+        body.insert("configs".into(), configs.into());
+    }
+    body.into()
+}
+
+fn partition(given: &GivenPartition, with_spare: bool) -> Value {
+    let GivenPartition { topic, number, leader, replicas, in_sync, min_in_sync } = given;
+    let error = if *leader < 0 { LEADER_NOT_AVAILABLE } else { 0 };
+    let mut row = json!({
+        "topic": topic, "partition": number, "leader": leader, "replicas": replicas, "isr": in_sync, "error": error,
+    });
+    if with_spare {
+        row["spare"] = i64::try_from(replicas.len()).unwrap_or(i64::MAX).saturating_sub(*min_in_sync).into();
+    }
+    row
+}
+
+fn quorum(given: &GivenQuorum) -> Value {
+    let member = |id: &i64| {
+        let silent = if given.silent.contains(id) { SILENT } else { FOLLOWING };
+        json!({ "id": id, "lag": 0, "silent": (!given.unseen.contains(id)).then_some(silent) })
+    };
+    let members = |ids: &[i64]| ids.iter().map(member).collect::<Value>();
+    json!({ "leader": given.leader, "voters": members(&given.voters), "observers": members(&given.observers) })
+}

@@ -24,6 +24,8 @@ pub struct Rounds<'a> {
 pub struct Round<'a> {
     /// The platform as it should be after the round; after the last one, as it is declared.
     pub platform: Cow<'a, Platform>,
+    /// The platform as it is declared.
+    pub declared: &'a Platform,
     /// The phase of each service that changes in phases.
     pub phases: BTreeMap<ServiceName, UpgradePhase<'a>>,
     /// Instances that pass the point of no return.
@@ -81,6 +83,7 @@ fn nth_round<'a>(
 ) -> Round<'a> {
     let mut round = Round {
         platform: Cow::Borrowed(platform),
+        declared: platform,
         phases: BTreeMap::new(),
         crossing: BTreeSet::new(),
         begun: BTreeSet::new(),

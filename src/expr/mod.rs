@@ -14,6 +14,7 @@ mod rows;
 mod scan;
 #[cfg(test)]
 mod tests;
+mod unknown;
 mod watch;
 
 pub use bounded::MAX_OUTPUT;

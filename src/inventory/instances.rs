@@ -3,7 +3,9 @@
 use super::answer::{BadAnswer, Section};
 use super::folders::below;
 use super::stat::Stat;
-use super::{FileObservation, Hold, HostObservation, InstanceObservation, Previous, ProcessObservation, Running};
+use super::{
+    Extract, FileObservation, Hold, HostObservation, InstanceObservation, Previous, ProcessObservation, Running,
+};
 use crate::desired::{DesiredHost, FilePlace, Instance};
 use crate::model::{Digest, Name, OnChange, SupervisorKind, is_name, slow};
 use std::collections::{BTreeMap, BTreeSet};
@@ -31,6 +33,8 @@ pub(super) struct HostRecords {
     pub(super) reloaded: BTreeMap<String, BTreeMap<String, Digest>>,
     /// The manifest of the current generation, if it is not the declared one, by role.
     pub(super) applied: BTreeMap<String, BTreeMap<String, Digest>>,
+    /// Extracts of files of the current generation, by role and path.
+    pub(super) extracts: BTreeMap<String, BTreeMap<String, Extract>>,
     /// `about.json` of the current generation, if the instance or the generation is not declared, by role.
     pub(super) about: BTreeMap<String, String>,
     /// `about.json` of the previous generation, if the module has parameters that need no restart, by role.
@@ -215,11 +219,14 @@ pub(super) fn instance(
 ) -> Result<InstanceObservation, BadAnswer> {
     let files = declared.map(|declared| files(records, host, declared)).unwrap_or_default();
     let owed = declared.is_some_and(|declared| reload_owed(records, declared));
+    let mut extracts = records.extracts.get(role).cloned().unwrap_or_default();
+    extracts.retain(|path, _| files.get(path).is_some_and(|file| file.content.is_none()));
     Ok(InstanceObservation {
         current: records.current.get(role).copied(),
         generations: records.generations.get(role).cloned().unwrap_or_default(),
         current_restart: records.restart.get(role).copied(),
         files,
+        extracts,
         applied: records.applied.get(role).cloned().unwrap_or_default(),
         process: process(records, role, owed, seen, Some(&host.unit_of(role)))?,
         adoption: None,

@@ -4,6 +4,7 @@
 mod answer;
 mod disks;
 mod durations;
+mod extract;
 mod facts;
 mod folders;
 mod hand_started;
@@ -20,11 +21,13 @@ mod same_settings;
 mod snapshot;
 mod stat;
 mod strangers;
+mod template_keys;
 mod traces;
 
 pub use answer::{ANSWER_LIMIT, BadAnswer};
 pub use disks::{DataCopy, DiskFacts};
 pub use durations::{Durations, Typical};
+pub use extract::{Extract, format_of};
 pub use facts::HostFacts;
 pub use folders::{Owner, below, folders, is_debris, temporary_names};
 pub use hand_started::{FoundProcess, home_file, parse_seek, seek_request};
@@ -177,6 +180,9 @@ pub struct InstanceObservation {
     /// one. A file with another digest was changed on the host.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub applied: BTreeMap<String, Digest>,
+    /// Extracts of the files that rules of its module read, where their text stays on the host.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub extracts: BTreeMap<String, Extract>,
     /// Its process.
     pub process: ProcessObservation,
     /// Observations about a hand-started process, if the role has `adopt`.

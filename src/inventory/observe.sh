@@ -336,6 +336,43 @@ differs() {
     hex "$2"
 }
 
+# extract ROLE DECLARED-GENERATION FILE SEPARATOR ALWAYS PATTERN…: prints the keys of a file that may hold secrets, and
+# the values that are none; see extract.rs. ALWAYS are the keys that its template always writes. The first pattern that
+# fits a key decides: `+KEY` has no secret, `-KEY` may have one. It prints nothing of an edited file, or of one with a
+# line that it does not expect.
+extract() {
+    folder=conf/$1/current section="[extract $1 $3]" separator=$4 always=$5
+    file=$folder/$3
+    [ -f "$file" ] && [ -r "$file" ] && [ ! "$folder" -ef "conf/$1/$2" ] || return 0
+    value=$(sha256sum <"$file")
+    grep -qs "^${value%% *} " "$folder/secrets" "$folder/manifest" || return 0
+    shift 5
+    cr=$(printf '\r') shown= with_values= without_values= continued=0
+    while IFS= read -r line || [ -n "$line" ]; do
+        case $line in *"$cr"*) return 0 ;; esac
+        was_continued=$continued
+        case $was_continued$line in 0 | '0#'*) continue ;; esac
+        backslashes=${line##*[!\\]}
+        [ "$separator" != = ] || continued=$((${#backslashes} % 2))
+        [ "$was_continued" = 0 ] || continue
+        key=${line%%[!A-Za-z0-9._/-]*}
+        [ -n "$key" ] || return 0
+        case ${line#"$key"} in ': {'* | ' : {'*) return 0 ;; "$separator"* | " $separator"*) ;; *) return 0 ;; esac
+        sign=
+        for pattern; do
+            case $key in ${pattern#?}) sign=${pattern%"${pattern#?}"} && break ;; esac
+        done
+        [ -n "$sign" ] || return 0
+        withheld="$key$separator <withheld>"
+        [ "$sign$continued" = +0 ] || line=$withheld
+        with_values=$with_values$line$nl without_values=$without_values$withheld$nl
+        case " $always " in *" $key "*) shown=$shown$with_values with_values= without_values= ;; esac
+    done <"$file"
+    say "$section"
+    flush
+    printf %s "$shown$without_values" | od -An -v -tx1 -N 262145
+}
+
 # applied ROLE DECLARED-GENERATION: prints the manifest and about.json of the current generation, if that is another one
 applied() {
     [ -r "conf/$1/current/manifest" ] && [ ! "conf/$1/current" -ef "conf/$1/$2" ] || return 0

@@ -7,8 +7,8 @@ use super::request::BOOT_SCRIPT;
 use super::stat::Stat;
 use super::strangers::Strangers;
 use super::{
-    Adoption, FileObservation, HostObservation, InstanceObservation, ProcessObservation, Running, SoftwareObservation,
-    SupervisorObservation, printable,
+    Adoption, Extract, FileObservation, HostObservation, InstanceObservation, ProcessObservation, Running,
+    SoftwareObservation, SupervisorObservation, printable,
 };
 use crate::desired::{DescriptionRecord, DesiredHost, Instance, UNIT_FOLDER};
 use crate::model::{Digest, is_name};
@@ -255,6 +255,12 @@ fn supervisor(section: &Section<'_>) -> Result<SupervisorObservation, BadAnswer>
     Ok(seen)
 }
 
+/// The text of a file in hexadecimal digits; `None` if it is too long, or not UTF-8.
+fn file_text(section: &Section<'_>) -> Result<Option<String>, BadAnswer> {
+    let bytes = section.bytes()?;
+    Ok(if bytes.len() > LONGEST_TEXT { None } else { String::from_utf8(bytes).ok() })
+}
+
 /// A text in hexadecimal digits; `None` unless it is one line of printable ASCII.
 fn one_line(section: &Section<'_>) -> Result<Option<String>, BadAnswer> {
     let text = String::from_utf8(section.bytes()?).ok();
@@ -268,11 +274,13 @@ fn other(section: &Section<'_>, seen: &mut HostObservation, records: &mut HostRe
     if let Some(folder) = section.about("damaged").filter(|folder| is_folder_name(folder)) {
         seen.software.insert(folder.to_owned(), damaged(folder, section)?);
     } else if let Some(path) = section.about("content") {
-        let bytes = section.bytes()?;
-        let text = if bytes.len() > LONGEST_TEXT { None } else { String::from_utf8(bytes).ok() };
+        let text = file_text(section)?;
         if let Some(file) = records.files.get_mut(path) {
             file.content = text;
         }
+    } else if let Some((role, path)) = section.about("extract").and_then(|words| words.split_once(' ')) {
+        let extract = file_text(section)?.map(|content| (path.to_owned(), Extract { content }));
+        records.extracts.entry(role.to_owned()).or_default().extend(extract);
     } else if let Some(role) = section.about("was").filter(|role| is_name(role)) {
         records.reloaded.insert(role.to_owned(), digests(section)?);
     } else if let Some(role) = section.about("applied").filter(|role| is_name(role)) {

@@ -1,5 +1,6 @@
 //! Makes the request that observes a host: one POSIX shell script, which depends on the declared instances.
 
+use super::extract::{ExtractRules, files_of_rules};
 use super::folders::{below, folders, temporary_names};
 use super::{facts, strangers};
 use crate::desired::{DesiredHost, FilePlace, Instance, UNIT_FOLDER};
@@ -71,6 +72,9 @@ pub fn request(host: &DesiredHost, instances: &[Arc<Instance>], verify: bool) ->
     }
     for instance in instances {
         call(&["applied", instance.id.role.as_str(), &instance.content_generation.to_string()])?;
+        for words in calls_for_rules(instance) {
+            call(&words.iter().map(String::as_str).collect::<Vec<_>>())?;
+        }
     }
     for instance in instances.iter().filter(|instance| !instance.module.live.is_empty()) {
         call(&["earlier", instance.id.role.as_str()])?;
@@ -83,6 +87,24 @@ pub fn request(host: &DesiredHost, instances: &[Arc<Instance>], verify: bool) ->
     call(&["records"])?;
     call(&["debris"].into_iter().chain(places.aside.iter().map(String::as_str)).collect::<Vec<_>>())?;
     Ok(complete(host, &script, &[facts::calls(host, instances), strangers::calls(instances)].concat()))
+}
+
+/// The calls for the files that rules of an instance's module read. The current generation may have one that is not
+/// declared, and may have a secret in one that is declared without.
+fn calls_for_rules(instance: &Instance) -> Vec<Vec<String>> {
+    let (role, generation) = (instance.id.role.to_string(), instance.content_generation.to_string());
+    let mut calls = Vec::new();
+    for spec in files_of_rules(&instance.module) {
+        let path = &spec.path.0.value;
+        if !instance.files.iter().any(|file| file.path() == path) {
+            calls.push(vec!["differs".to_owned(), "undeclared".to_owned(), format!("conf/{role}/current/{path}")]);
+        }
+        if let Some(rules) = ExtractRules::of(instance, spec) {
+            let first = ["extract".to_owned(), role.clone(), generation.clone(), path.clone()];
+            calls.push(first.into_iter().chain(rules.arguments()).collect());
+        }
+    }
+    calls
 }
 
 /// The paths of declared files, relative to the prefix.

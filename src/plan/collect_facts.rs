@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(super) fn collect<'a>(
     input: &PlanInput<'a>,
     changes: &[Change],
-    round: &Round<'_>,
+    round: &Round<'a>,
 ) -> BTreeMap<InstanceId, Facts<'a>> {
     let mut by_instance: BTreeMap<&InstanceId, Vec<&Change>> = BTreeMap::new();
     for change in changes {
@@ -36,7 +36,7 @@ pub(super) fn collect<'a>(
     all
 }
 
-fn facts<'a>(input: &PlanInput<'a>, declared: &'a Instance, changes: &[&Change], round: &Round<'_>) -> Facts<'a> {
+fn facts<'a>(input: &PlanInput<'a>, declared: &'a Instance, changes: &[&Change], round: &Round<'a>) -> Facts<'a> {
     let is_host_seen = input.host(&declared.id.host).is_some();
     let observed = input.instance(&declared.id);
     let hold = observed.and_then(|observed| observed.held.as_ref());
@@ -44,6 +44,7 @@ fn facts<'a>(input: &PlanInput<'a>, declared: &'a Instance, changes: &[&Change],
     let rolls_back_to = hold.filter(|hold| hold.what == HoldKind::RolledBack).and_then(|hold| hold.to);
     let mut facts = Facts {
         declared,
+        after_all_phases: round.declared.declared.get(&declared.id).unwrap_or(declared),
         observed,
         state: if is_host_seen { InstanceState::of(input, declared, observed) } else { InstanceState::Unseen },
         level: ChangeLevel::Nothing,

@@ -1,6 +1,6 @@
 //! What is known about one instance before anything is planned.
 
-use super::current_files::current_texts;
+use super::current_files::CurrentFiles;
 use super::{PlanInput, Reason, Refusal};
 use crate::desired::Instance;
 use crate::inventory::{InstanceObservation, ProcessObservation, Running, ServiceObservation, version_of};
@@ -75,7 +75,10 @@ pub(super) enum Obstacle {
 #[derive(Debug, Clone)]
 #[expect(clippy::struct_excessive_bools, reason = "each is observed or decided by itself")]
 pub(super) struct Facts<'a> {
+    /// The instance as this round leaves it.
     pub(super) declared: &'a Instance,
+    /// The instance as the operator's file has it.
+    pub(super) after_all_phases: &'a Instance,
     pub(super) observed: Option<&'a InstanceObservation>,
     pub(super) state: InstanceState,
     pub(super) level: ChangeLevel,
@@ -170,7 +173,7 @@ impl Facts<'_> {
     pub(super) fn no_return(&self) -> bool {
         let is_one_way = match &self.upgrade {
             Some((from, to)) => is_one_way(self.declared, from, to),
-            None => self.switch && self.leaves_files_behind(),
+            None => self.leaves_files_behind(),
         };
         (self.crosses && self.switch) || is_one_way
     }
@@ -196,12 +199,23 @@ impl Facts<'_> {
 
     /// Whether the module says that there is no way back to the files of the current generation.
     fn leaves_files_behind(&self) -> bool {
+        let holds = |rule: &Expr| self.declared.context.and(&self.current_files().names).eval_bool(&rule.0);
+        self.no_return_of_files().is_some_and(|rule| holds(rule).unwrap_or(true))
+    }
+
+    /// The module's rule for that, if the instance gets other files and keeps its version.
+    pub(super) fn no_return_of_files(&self) -> Option<&Expr> {
         let rule = self.declared.module.rolling.no_return_of_files.as_ref();
-        let holds = |rule: &Expr| {
-            let names = json!({ "was": current_texts(self.declared, self.observed) });
-            self.declared.context.with(&names).eval_bool(&rule.0).unwrap_or(true)
-        };
-        self.observed.is_some_and(|observed| observed.current.is_some()) && rule.is_some_and(holds)
+        rule.filter(|_| self.upgrade.is_none() && self.replaces_generation())
+    }
+
+    /// Whether it has a generation, and is switched.
+    pub(super) fn replaces_generation(&self) -> bool {
+        self.switch && self.observed.is_some_and(|observed| observed.current.is_some())
+    }
+
+    pub(super) fn current_files(&self) -> CurrentFiles {
+        CurrentFiles::of(self.after_all_phases, self.observed)
     }
 
     /// The restart generation of the previous generation, if the instance returns to that one.

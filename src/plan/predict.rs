@@ -2,8 +2,8 @@
 
 use crate::desired::{DesiredHost, FilePlace, Instance, Platform, Supervisor};
 use crate::inventory::{
-    FileObservation, HostObservation, InstanceObservation, Inventory, Observation, ProcessObservation, Running,
-    SoftwareObservation, SupervisorObservation,
+    Extract, FileObservation, HostObservation, InstanceObservation, Inventory, Observation, ProcessObservation,
+    Running, SoftwareObservation, SupervisorObservation,
 };
 use crate::model::{Digest, InstanceId, ServiceName, SupervisorKind};
 use std::collections::BTreeSet;
@@ -51,6 +51,9 @@ pub fn running_instance(host: &DesiredHost, instance: &Instance, before: Instanc
         let content = Some(file.content.to_string()).filter(|_| !file.secret);
         (path.clone(), FileObservation { sha256: file.sha256, mode: file.mode, content })
     };
+    let extract = |file: &crate::desired::DesiredFile| {
+        Some((file.path().to_owned(), Extract::of(instance, file.path(), &file.content)?))
+    };
     let (pid, start_time) = match &before.process {
         ProcessObservation::Running(running) => (running.pid, running.start_time),
         _ => (1, 0),
@@ -71,6 +74,7 @@ pub fn running_instance(host: &DesiredHost, instance: &Instance, before: Instanc
         generations,
         current_restart: Some(instance.restart_generation),
         files: instance.files.iter().map(file).collect(),
+        extracts: instance.files.iter().filter(|file| file.secret).filter_map(extract).collect(),
         process: ProcessObservation::Running(running),
         has_data: true,
         software: instance.software.to_vec(),

@@ -2,11 +2,12 @@
 //! before it is stopped. So an interrupted rollback is finished by the next run, and the newer generation is tried
 //! again only when something else is declared.
 
+use super::current_files::CurrentFiles;
 use super::facts::is_one_way;
 use super::fingerprint::relied_on;
 use super::planner::converge;
 use super::safety::Safety;
-use super::versions::{KnownMembers, why_unsupported};
+use super::versions::{JudgedChange, KnownMembers};
 use super::{Note, Plan, PlanInput, PlanReport, Refusal};
 use crate::desired::Instance;
 use crate::diff::{Change, rounds};
@@ -145,11 +146,12 @@ fn previous_generation<'a>(
         return Err(NoWayBack { why, help, if_waived: Some(previous) });
     }
     // A rollback adds and removes no members.
-    let members = KnownMembers::default();
-    let mut steps = module.upgrade.steps.iter();
-    match steps.find_map(|step| why_unsupported(instance, Some(observed), step, (&now, &before), &members)) {
-        Some(why) => Err(NoWayBack {
-            why: format!("{id} can't be rolled back: {why}"),
+    let members = &KnownMembers::default();
+    let files = CurrentFiles::of(instance, Some(observed));
+    let change = JudgedChange { instance, observed: Some(observed), files, from: &now, to: &before, members };
+    match module.upgrade.steps.iter().find_map(|step| change.objection(step)) {
+        Some(objection) => Err(NoWayBack {
+            why: format!("{id} can't be rolled back: {}", objection.why),
             help: "keep the newer version",
             if_waived: Some(previous),
         }),

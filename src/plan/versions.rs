@@ -1,14 +1,15 @@
 //! Refuses versions that are not compatible, and upgrades and downgrades that the software does not support.
 
-use super::current_files::current_texts;
+use super::current_files::CurrentFiles;
 use super::facts::{Facts, is_one_way};
 use super::known::Known;
 use super::safety::Safety;
 use super::{Refusal, removed};
 use crate::desired::{About, Instance};
 use crate::diff::recorded_phase;
+use crate::expr::{Context, ExprError};
 use crate::inventory::InstanceObservation;
-use crate::model::{Module, ModuleName, Name, ServiceName, UpgradeStep, Version};
+use crate::model::{Expr, Find, Module, ModuleName, Name, ServiceName, UpgradeStep, Version};
 use serde_json::{Map, Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -49,28 +50,31 @@ fn downgrades(known: &Known<'_>, safety: &mut Safety) {
 
 /// Refuses upgrades that the module excludes. The same reason is reported once, with all of its instances.
 fn unsupported_upgrades(known: &Known<'_>, safety: &mut Safety) {
-    let mut refused: BTreeMap<(Name, String, String), Vec<&Facts<'_>>> = BTreeMap::new();
+    let mut refused: BTreeMap<Objection, Vec<&Facts<'_>>> = BTreeMap::new();
     let mut by_service: BTreeMap<&ServiceName, KnownMembers> = BTreeMap::new();
     for facts in known.selected() {
-        let module = &facts.declared.module;
-        let same = (facts.declared.version.clone(), facts.declared.version.clone());
-        let (from, to) = facts.upgrade.as_ref().unwrap_or(&same);
-        let changes_files = facts.switch && facts.observed.is_some_and(|observed| observed.current.is_some());
-        let is_judged = |step: &&UpgradeStep| facts.upgrade.is_some() || step.same_version && changes_files;
+        let is_judged =
+            |step: &&UpgradeStep| facts.upgrade.is_some() || step.same_version && facts.replaces_generation();
+        let steps: Vec<&UpgradeStep> = facts.declared.module.upgrade.steps.iter().filter(is_judged).collect();
+        if steps.is_empty() && facts.no_return_of_files().is_none() {
+            continue;
+        }
+        let version = &facts.declared.version;
+        let (from, to) = facts.upgrade.as_ref().map_or((version, version), |(from, to)| (from, to));
         let members = by_service.entry(&facts.declared.service);
         let members = &*members.or_insert_with_key(|service| KnownMembers::of(known, service));
-        for step in module.upgrade.steps.iter().filter(is_judged) {
-            if let Some(why) = why_unsupported(facts.declared, facts.observed, step, (from, to), members) {
-                let help = help(module, step, to);
-                refused.entry((module.rule(step.name.as_str()), why, help)).or_default().push(facts);
-            }
+        let files = facts.current_files();
+        let change = JudgedChange { instance: facts.declared, observed: facts.observed, files, from, to, members };
+        let unknown_return = facts.no_return_of_files().and_then(|rule| change.unknown_return(rule));
+        for objection in steps.into_iter().filter_map(|step| change.objection(step)).chain(unknown_return) {
+            refused.entry(objection).or_default().push(facts);
         }
     }
-    for ((name, why, help), facts) in refused {
+    for (Objection { rule, why, help }, facts) in refused {
         let ids: Vec<String> = facts.iter().map(|facts| facts.id().to_string()).collect();
         let role = facts.first().map(|facts| &facts.id().role);
         let place = role.and_then(|role| known.input.platform.file_conflicts.places.get(role));
-        safety.refuse_at(name.as_str(), format!("{}: {why}", ids.join(", ")), &help, place);
+        safety.refuse_at(rule.as_str(), format!("{}: {why}", ids.join(", ")), &help, place);
     }
 }
 
@@ -94,35 +98,70 @@ impl KnownMembers {
     }
 }
 
-/// Why an instance can't go from one version to another, when a rule of its module excludes that, or can't be
-/// evaluated.
-pub(super) fn why_unsupported(
-    instance: &Instance,
-    observed: Option<&InstanceObservation>,
-    step: &UpgradeStep,
-    (from, to): (&Version, &Version),
-    members: &KnownMembers,
-) -> Option<String> {
-    let is_found = |name: &Name| observed.is_some_and(|observed| observed.found.contains(name));
-    let finds = instance.module.upgrade.finds.iter();
-    let finds: Map<String, Value> =
-        finds.map(|find| (find.name.as_str().replace(['-', '.'], "_"), Value::Bool(is_found(&find.name)))).collect();
-    let was = current_texts(instance, observed);
-    let about = observed.and_then(|observed| About::parse(observed.about.as_deref()?));
-    let ran_with = about.map(|about| about.names).unwrap_or_default();
-    let names = json!({
-        "from": from.as_str(), "to": to.as_str(), "found": finds, "was": was, "ran_with": ran_with,
-        "leaving": members.leaving, "running": members.running,
-    });
-    let context = instance.context.with(&names);
-    match context.eval_bool(&step.when.0) {
-        Ok(false) => None,
-        Ok(true) => {
-            let plain = |_| format!("a change from {from} to {to} is not supported");
-            Some(context.render(&step.says.0).unwrap_or_else(plain))
+/// A change of one instance, as the rules of its module see it.
+pub(super) struct JudgedChange<'a> {
+    pub(super) instance: &'a Instance,
+    pub(super) observed: Option<&'a InstanceObservation>,
+    pub(super) files: CurrentFiles,
+    pub(super) from: &'a Version,
+    pub(super) to: &'a Version,
+    pub(super) members: &'a KnownMembers,
+}
+
+/// What a rule of a module has against a change.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Objection {
+    rule: Name,
+    pub(super) why: String,
+    help: String,
+}
+
+impl JudgedChange<'_> {
+    /// The objection of a rule that excludes the change, or can't be evaluated.
+    pub(super) fn objection(&self, step: &UpgradeStep) -> Option<Objection> {
+        let (module, from, to) = (&self.instance.module, self.from, self.to);
+        let (context, rule) = (self.context(), module.rule(step.name.as_str()));
+        match context.eval_bool(&step.when.0) {
+            Ok(false) => None,
+            Ok(true) => {
+                let plain = |_| format!("a change from {from} to {to} is not supported");
+                let why = context.render(&step.says.0).unwrap_or_else(plain);
+                Some(Objection { rule, why, help: help(module, step, to) })
+            }
+            Err(error) => Some(self.not_evaluated(rule, &error)),
         }
-        Err(error) => Some(format!("it is not known whether {from} can be changed to {to}: {error}")),
     }
+
+    /// The objection if `files` of `no-return` reads what is not known. After any other failure the change counts as one
+    /// without a way back.
+    fn unknown_return(&self, rule: &Expr) -> Option<Objection> {
+        let error = self.instance.context.and(&self.files.names).eval_bool(&rule.0).err()?;
+        self.files.help_for(&error).map(|_| self.not_evaluated(self.instance.module.rule("no-return"), &error))
+    }
+
+    fn not_evaluated(&self, rule: Name, error: &ExprError) -> Objection {
+        let help =
+            self.files.help_for(error).map_or_else(|| help_for_broken_rule(&self.instance.module), str::to_owned);
+        Objection { why: format!("the rule {rule} can't be evaluated: {error}"), rule, help }
+    }
+
+    fn context(&self) -> Context {
+        let is_found = |name: &Name| self.observed.is_some_and(|observed| observed.found.contains(name));
+        let found = |find: &Find| (find.name.as_str().replace(['-', '.'], "_"), Value::Bool(is_found(&find.name)));
+        let found: Map<String, Value> = self.instance.module.upgrade.finds.iter().map(found).collect();
+        let about = self.observed.and_then(|observed| About::parse(observed.about.as_deref()?));
+        let ran_with = about.map(|about| about.names).unwrap_or_default();
+        let names = json!({
+            "from": self.from.as_str(), "to": self.to.as_str(), "found": found, "ran_with": ran_with,
+            "leaving": self.members.leaving, "running": self.members.running,
+        });
+        self.instance.context.with(&names).and(&self.files.names)
+    }
+}
+
+/// The way out when an expression of a module fails.
+pub(super) fn help_for_broken_rule(module: &Module) -> String {
+    format!("correct the rule in the module `{}`, or waive it if the change is safe", module.name.value)
 }
 
 fn help(module: &Module, step: &UpgradeStep, to: &Version) -> String {

@@ -4,7 +4,7 @@ use super::machine::{BY_HAND, Generation, INIT, SimInstance, SimMachine};
 use crate::desired::{FilePlace, Instance};
 use crate::host::ObservationRequest;
 use crate::inventory::{
-    DataCopy, FileObservation, HostFacts, HostObservation, InitObservation, InstanceObservation, Previous,
+    DataCopy, Extract, FileObservation, HostFacts, HostObservation, InitObservation, InstanceObservation, Previous,
     ProcessObservation, Running, SupervisorObservation,
 };
 use crate::model::{Digest, SupervisorKind};
@@ -81,8 +81,15 @@ fn init(machine: &SimMachine) -> InitObservation {
 
 fn look(machine: &SimMachine, simulated: &SimInstance, declared: Option<&Instance>) -> InstanceObservation {
     let current = simulated.current.and_then(|current| simulated.generation(&current));
-    let files = current.map(|generation| generation.files.clone()).unwrap_or_default();
-    let files = files.iter().chain(&simulated.placed).map(|(path, file)| (path.clone(), seen(path, file, declared)));
+    let texts = current.map(|generation| generation.files.clone()).unwrap_or_default();
+    let files = texts.iter().chain(&simulated.placed).map(|(path, file)| (path.clone(), seen(path, file, declared)));
+    let files: BTreeMap<String, FileObservation> = files.collect();
+    let extract = |(path, (_, _, text)): (&String, &(Digest, u32, String))| {
+        let declared = declared.filter(|declared| simulated.current != Some(declared.content_generation))?;
+        files.get(path).filter(|file| file.content.is_none())?;
+        Some((path.clone(), Extract::of(declared, path, text)?))
+    };
+    let extracts = texts.iter().filter_map(extract).collect();
     let process = match (&simulated.process, &simulated.dead) {
         (Some(process), _) => ProcessObservation::Running(Running {
             pid: process.pid,
@@ -106,7 +113,8 @@ fn look(machine: &SimMachine, simulated: &SimInstance, declared: Option<&Instanc
         current: simulated.current,
         generations: simulated.generations.iter().map(|generation| generation.content).collect(),
         current_restart: current.map(|generation| generation.restart),
-        files: files.collect::<BTreeMap<_, _>>(),
+        files,
+        extracts,
         process,
         adoption: None,
         about: current.filter(|current| !is_declared(current)).map(|generation| generation.about.clone()),
@@ -130,11 +138,11 @@ fn look(machine: &SimMachine, simulated: &SimInstance, declared: Option<&Instanc
     }
 }
 
-/// A file, with its text only when it differs from the declared one.
+/// A file, with its text only when it differs from the declared one and is not private to its owner.
 fn seen(path: &str, (sha256, mode, text): &(Digest, u32, String), declared: Option<&Instance>) -> FileObservation {
     let wanted = declared.into_iter().flat_map(|declared| declared.files.iter()).find(|file| match &file.place {
         FilePlace::Generation(place) | FilePlace::Absolute(place) => place == path,
     });
     let same = wanted.is_some_and(|wanted| wanted.sha256 == *sha256 || wanted.secret);
-    FileObservation { sha256: *sha256, mode: *mode, content: (!same).then(|| text.clone()) }
+    FileObservation { sha256: *sha256, mode: *mode, content: (!same && mode & 0o040 != 0).then(|| text.clone()) }
 }

@@ -24,6 +24,7 @@ mod descriptions;
 mod destroy;
 mod disks;
 mod docs;
+mod earlier_settings;
 mod effects;
 mod elasticsearch;
 mod explain;

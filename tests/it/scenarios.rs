@@ -99,6 +99,7 @@ pub(crate) fn converged(platform: &Platform) -> Inventory {
                 generations: vec![one.content_generation],
                 current_restart: Some(one.restart_generation),
                 files: one.files.iter().map(file).collect(),
+                extracts: std::collections::BTreeMap::new(),
                 process,
                 adoption: None,
                 about: None,

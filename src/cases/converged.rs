@@ -2,8 +2,8 @@
 
 use crate::desired::{DesiredFile, DesiredHost, FilePlace, Instance, Platform};
 use crate::inventory::{
-    FileObservation, HostObservation, InstanceObservation, Inventory, Observation, ProcessObservation, Running,
-    ServiceObservation, SoftwareObservation, SupervisorObservation, Verdict,
+    Extract, FileObservation, HostObservation, InstanceObservation, Inventory, Observation, ProcessObservation,
+    Running, ServiceObservation, SoftwareObservation, SupervisorObservation, Verdict,
 };
 use crate::model::{Bundle, Digest, HostName};
 use std::collections::{BTreeMap, BTreeSet};
@@ -51,6 +51,8 @@ fn running(instance: &Instance, host: &DesiredHost, pid: u32) -> InstanceObserva
         let content = Some(file.content.to_string()).filter(|_| !file.secret);
         (file.path().to_owned(), FileObservation { sha256: file.sha256, mode: file.mode, content })
     };
+    let extract =
+        |file: &DesiredFile| Some((file.path().to_owned(), Extract::of(instance, file.path(), &file.content)?));
     let in_generation = instance.files.iter().filter(|file| matches!(file.place, FilePlace::Generation(_)));
     InstanceObservation {
         on_trial: false,
@@ -59,6 +61,7 @@ fn running(instance: &Instance, host: &DesiredHost, pid: u32) -> InstanceObserva
         generations: vec![instance.content_generation],
         current_restart: Some(instance.restart_generation),
         files: instance.files.iter().map(observed).collect(),
+        extracts: instance.files.iter().filter(|file| file.secret).filter_map(extract).collect(),
         process: ProcessObservation::Running(Running {
             pid,
             start_time: 1000,

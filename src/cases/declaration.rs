@@ -28,12 +28,12 @@ pub(super) fn render(
     let loaded = loaded.ok_or_else(|| reports(mistakes))?;
     let without_value = |name: &String| (name.clone(), Secret::sealed(Digest::of(name.as_bytes())));
     let secrets = loaded.cluster.secrets.keys().map(without_value).collect();
-    let (platform, mistakes) = desired::expand(&loaded, &lock(&loaded.cluster), Digest::of(b""), &secrets);
+    let (platform, mistakes) = desired::expand(&loaded, &made_up_lock(&loaded.cluster), Digest::of(b""), &secrets);
     Ok(CasePlatform { platform: platform.ok_or_else(|| reports(mistakes))?, loaded })
 }
 
 /// A lock with a made-up bundle for every version in the file.
-pub(super) fn lock(cluster: &Cluster) -> Lock {
+pub fn made_up_lock(cluster: &Cluster) -> Lock {
     let of_roles =
         cluster.roles.iter().flat_map(|role| &role.versions).map(|(module, version)| (module, None, version));
     let of_cluster = cluster.versions.iter().flat_map(|(module, spec)| {

@@ -13,6 +13,7 @@ mod text;
 
 pub use converged::{converged, empty_hosts};
 pub use coverage::Uncovered;
+pub use declaration::made_up_lock;
 
 use crate::config::{self, Files, KnownModules};
 use crate::diag::{Diag, Place, Sources};
@@ -26,14 +27,14 @@ pub struct ModuleReport {
     /// The module.
     pub module: ModuleName,
     /// The results, in the order of the files.
-    pub cases: Vec<CaseResult>,
+    pub cases: Vec<CaseOutcome>,
     /// The gates and rules that no case makes both hold and fail.
     pub uncovered: Vec<Uncovered>,
 }
 
 /// The result of one case.
 #[derive(Debug, Clone)]
-pub struct CaseResult {
+pub struct CaseOutcome {
     /// Its name.
     pub name: String,
     /// What is not as expected; empty if it passes.
@@ -75,7 +76,7 @@ pub async fn test_module(
         let failures = failures
             .into_iter()
             .map(|failure| CaseFailure { place: sources.place(failure.span), message: failure.value });
-        results.push(CaseResult { name: case.name.value.clone(), failures: failures.collect() });
+        results.push(CaseOutcome { name: case.name.value.clone(), failures: failures.collect() });
     }
     let uncovered = coverage.uncovered(modules.sources());
     Ok(ModuleReport { module: module.name.value.clone(), cases: results, uncovered })

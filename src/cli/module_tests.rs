@@ -7,7 +7,7 @@ use super::flags::CommonFlags;
 use super::format::PlainFormat;
 use super::terminal::Terminal;
 use super::{built_in, load};
-use crate::cases::{self, CaseResult, ModuleReport, Uncovered};
+use crate::cases::{self, CaseOutcome, ModuleReport, Uncovered};
 use crate::config::{KnownModules, ModuleOrigin};
 use crate::diag::Place;
 use crate::render::count;
@@ -66,7 +66,7 @@ pub(super) async fn test(common: &CommonFlags, flags: &ModuleTestFlags, terminal
     Ok(if reports.iter().any(fails) { Exit::Error } else { Exit::Done })
 }
 
-fn failed(report: &ModuleReport) -> impl Iterator<Item = &CaseResult> {
+fn failed(report: &ModuleReport) -> impl Iterator<Item = &CaseOutcome> {
     report.cases.iter().filter(|case| !case.failures.is_empty())
 }
 
@@ -111,7 +111,7 @@ fn at(place: Option<&Place>) -> String {
 }
 
 fn json(report: &ModuleReport) -> serde_json::Value {
-    let case = |case: &CaseResult| {
+    let case = |case: &CaseOutcome| {
         let failures = case.failures.iter().map(|one| json!({ "at": at(one.place.as_ref()), "message": one.message }));
         json!({ "name": case.name, "passed": case.failures.is_empty(), "failures": failures.collect::<Vec<_>>() })
     };

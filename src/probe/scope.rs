@@ -3,7 +3,7 @@
 use super::answer::{Answer, ProbeError, entry};
 use super::judge::{self, ProbeAnswer};
 use super::request::ProbeRequest;
-use super::source::AnswerSource;
+use super::source::ProbeSource;
 use super::target::ProbedInstance;
 use crate::desired::{Instance, Platform};
 use crate::expr::Context;
@@ -26,7 +26,7 @@ const NO_INSTANCE: &str = "no instance can be probed";
 /// What a question needs for its probes: the instances, and the names that expressions see beside the answers.
 pub(super) struct ProbeScope<'a> {
     pub(super) platform: &'a Platform,
-    pub(super) source: &'a AnswerSource,
+    pub(super) source: &'a ProbeSource,
     /// Instances that may be probed, by name.
     pub(super) members: Vec<&'a Instance>,
     /// Removed instances of the service, which may still run, and may be the only ones that can answer for it: a leader

@@ -4,7 +4,7 @@ use super::dial::Dial;
 use super::given::GivenAnswers;
 use super::judge;
 use super::scope::ProbeScope;
-use super::source::AnswerSource;
+use super::source::ProbeSource;
 use crate::desired::{DesiredService, Instance, Platform};
 use crate::host::{HookTime, Question, Services};
 use crate::inventory::{Verdict, printable};
@@ -26,7 +26,7 @@ const STATUS_LINE: usize = 200;
 /// Probes services over a [`Dial`], as their modules declare.
 pub struct Prober {
     platform: Arc<Platform>,
-    source: AnswerSource,
+    source: ProbeSource,
     /// Instances that listened elsewhere when they were observed, and now listen where they are declared.
     switched: Mutex<BTreeSet<InstanceId>>,
 }
@@ -34,12 +34,12 @@ pub struct Prober {
 impl Prober {
     /// For the instances of a platform.
     pub fn new(platform: Arc<Platform>, dial: Arc<dyn Dial>) -> Self {
-        Self { platform, source: AnswerSource::Network { dial, shared: None }, switched: Mutex::default() }
+        Self { platform, source: ProbeSource::Network { dial, shared: None }, switched: Mutex::default() }
     }
 
     /// For a test case of a module, which has the answers.
     pub fn with_answers(platform: Arc<Platform>, answers: Arc<GivenAnswers>) -> Self {
-        Self { platform, source: AnswerSource::Case(answers), switched: Mutex::default() }
+        Self { platform, source: ProbeSource::Case(answers), switched: Mutex::default() }
     }
 
     /// An instance with the ports that it listens on now.

@@ -14,7 +14,7 @@ use std::sync::Arc;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 /// The running services, or a test case of a module.
-pub(super) enum AnswerSource {
+pub(super) enum ProbeSource {
     Network {
         dial: Arc<dyn Dial>,
         /// Answers that several questions of one look need.
@@ -23,7 +23,7 @@ pub(super) enum AnswerSource {
     Case(Arc<GivenAnswers>),
 }
 
-impl AnswerSource {
+impl ProbeSource {
     /// The same source for one look, in which questions share answers.
     pub(super) fn for_one_look(&self) -> Self {
         match self {

@@ -31,7 +31,7 @@ fn pages() -> Vec<PathBuf> {
 }
 
 /// The contents of a page's code blocks in one language.
-fn blocks_in(language: &str, text: &str) -> Vec<String> {
+pub(crate) fn blocks_in(language: &str, text: &str) -> Vec<String> {
     let fence = format!("```{language}\n");
     text.split(&fence).skip(1).filter_map(|rest| rest.split("\n```").next()).map(str::to_owned).collect()
 }
@@ -56,6 +56,10 @@ fn every_kdl_block_is_valid() {
             }
             let there = fs::read_to_string(&page).expect("a page");
             assert!(there.contains(&format!("```kdl\n{laid}```")), "{}: UPDATE=1 lays it out:\n{laid}", page.display());
+            // `module_cases` runs these.
+            if block.starts_with("case ") || block.starts_with("platform ") {
+                continue;
+            }
             if !block.starts_with("cluster ") {
                 // The other blocks are parts of `cluster.kdl` or of a module: the tables of the languages must have their
                 // nodes.
@@ -169,9 +173,9 @@ fn every_command_is_understood() {
     assert!(seen > 20, "{seen} commands");
 }
 
-/// The walk-through on the page about modules shows real modules as they are.
+/// The page about modules shows built-in modules as they are.
 #[test]
-fn the_first_module_is_a_real_one() {
+fn the_built_in_modules_on_the_page_are_real_ones() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let page = fs::read_to_string(root.join("docs/modules.md")).expect("the page");
     let shown: Vec<String> = blocks(&page).into_iter().filter(|block| block.starts_with("module ")).collect();

@@ -46,6 +46,7 @@ mod leaving;
 mod local_host;
 mod locked;
 mod membership;
+mod module_cases;
 mod modules;
 #[cfg(feature = "mutants")]
 mod mutants;
@@ -58,6 +59,7 @@ mod random;
 mod reference;
 mod refusals;
 mod regressions;
+mod released_modules;
 mod restarts;
 mod rollback;
 mod saved;

@@ -51,9 +51,15 @@ fn an_expectation_that_is_not_met_fails_with_its_place() {
     let up = r#"answer "GET /" "{\"up\": true}";"#;
     for (nodes, expected) in [
         (format!(r#"{up} gate "ready" holds=#false says="not up""#), "the gate should fail, and holds"),
-        (r#"answer "GET /" "{\"up\": 0}"; gate "ready" holds=#true"#.to_owned(), "should hold, and fails: it is not up"),
+        (
+            r#"answer "GET /" "{\"up\": 0}"; gate "ready" holds=#true"#.to_owned(),
+            "should hold, and fails: it is not up",
+        ),
         (r#"answer "GET /" "{}"; gate "ready" holds=#false says="not up""#.to_owned(), "can't be evaluated"),
-        (r#"answer "GET /other"; gate "ready" holds=#false says="GET""#.to_owned(), "the case has no `answer` to `GET /"),
+        (
+            r#"answer "GET /other"; gate "ready" holds=#false says="GET""#.to_owned(),
+            "the case has no `answer` to `GET /",
+        ),
         (format!(r#"{up} gate "healthy" holds=#true"#), "the module has no such gate"),
         (format!(r#"{up} rule "safe" holds=#true"#), "the module has no rule `safe`"),
         (format!(r#"{up} gate "ready" holds=#true on="node3""#), "`node3` names no instance"),
@@ -87,7 +93,10 @@ fn a_case_that_could_not_fail_or_is_misspelt_is_a_mistake() {
         (r#"refused "x"; file "files.yml""#, "nothing else can be expected"),
     ] {
         let did = one_case(nodes, &[]);
-        assert!(did.code == 1 && did.stderr.contains(expected) && did.stderr.contains("cases.kdl:3"), "{nodes}: {did:?}");
+        assert!(
+            did.code == 1 && did.stderr.contains(expected) && did.stderr.contains("cases.kdl:3"),
+            "{nodes}: {did:?}"
+        );
     }
     let did = esplan(with_module("files", MODULE, "").path(), &["modules", "test", "files"]);
     assert!(did.code == 1 && did.stderr.contains("there is no case"), "{did:?}");
@@ -96,11 +105,12 @@ fn a_case_that_could_not_fail_or_is_misspelt_is_a_mistake() {
 #[test]
 fn a_gate_is_covered_only_by_an_answer_that_was_judged() {
     let nodes = r#"answer "GET /" "{\"up\": true}"; down "node2"
-        gate "ready" holds=#true; gate "ready" on="node2" holds=#false says="refused""#;
+        gate "ready" holds=#true; gate "ready" on="node2" holds=#false says="nothing listens""#;
     assert_eq!(one_case(nodes, &[]).code, 0);
     let did = one_case(nodes, &["--strict", "--format", "json"]);
     let report: serde_json::Value = serde_json::from_str(&did.stdout).expect("JSON");
-    let uncovered = serde_json::json!([{ "name": "gate \"ready\"", "at": "modules/files.kdl:6", "holds": true, "fails": false }]);
+    let uncovered =
+        serde_json::json!([{ "name": "gate \"ready\"", "at": "modules/files.kdl:6", "holds": true, "fails": false }]);
     assert_eq!((did.code, &report["modules"][0]["uncovered"]), (1, &uncovered), "{did:?}");
 }
 
@@ -110,7 +120,8 @@ fn a_copied_module_has_its_cases() {
     assert_eq!(esplan(folder.path(), &["modules", "copy", "memcached"]).code, 0);
     assert_eq!(esplan(folder.path(), &["modules", "test", "memcached", "--strict"]).code, 0);
     let module = folder.path().join("modules/memcached.kdl");
-    fs::write(&module, fs::read_to_string(&module).expect("copied").replace("memory | mib", "memory")).expect("written");
+    fs::write(&module, fs::read_to_string(&module).expect("copied").replace("memory | mib", "memory"))
+        .expect("written");
     let did = esplan(folder.path(), &["modules", "test", "memcached"]);
     assert!(did.code == 1 && did.stdout.contains("modules/memcached/tests/cases.kdl"), "{did:?}");
 }
@@ -127,7 +138,8 @@ fn the_cases_of_the_manual_are_real_ones() {
     let is_cases = |block: &&String| block.starts_with("case ") || block.starts_with("platform ");
     let kdl = blocks("modules.md", "kdl");
     let module = |name: &str| kdl.iter().find(|block| block.starts_with(&format!("module \"{name}\""))).expect(name);
-    let test = |name: &str, cases: &str| esplan(with_module(name, module(name), cases).path(), &["modules", "test", name]);
+    let test =
+        |name: &str, cases: &str| esplan(with_module(name, module(name), cases).path(), &["modules", "test", name]);
     let cases: Vec<&String> = kdl.iter().filter(is_cases).collect();
     let [first, second, reporter, queue] = cases[..] else { panic!("test the new cases of the page too") };
     assert_eq!(test("files", first).stdout.trim_end(), blocks("modules.md", "console")[0]);
@@ -138,6 +150,9 @@ fn the_cases_of_the_manual_are_real_ones() {
     }
     let did = test("log", &log.replace("isr=\"\"", "isr=\"\" leader=2"));
     assert!(did.stdout.starts_with(&blocks("module-tests.md", "console")[0]), "{did:?}");
-    let exported = test("index", "case \"it\" { roles { index on=\"node1\"; }; exports metrics=\"http://192.0.2.1:9200/metrics\"; }");
+    let exported = test(
+        "index",
+        "case \"it\" { roles { index on=\"node1\"; }; exports metrics=\"http://192.0.2.1:9200/metrics\"; }",
+    );
     assert_eq!(exported.code, 0, "{exported:?}");
 }

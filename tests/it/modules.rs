@@ -1,13 +1,12 @@
 //! Every shipped module renders, and renders the same files as before (`fixtures/rendered/`). After an intended change run
 //! `INSTA_UPDATE=always cargo test --test it modules::`, and read the difference.
 
+use es_cluster::cases::made_up_lock;
 use es_cluster::cli::files::DiskFiles;
 use es_cluster::config::{Files, KnownModules};
 use es_cluster::desired::{DesiredFile, DesiredJob, FilePlace, Instance, Platform, expand};
 use es_cluster::diag::{Diagnostics, Sources};
 use es_cluster::expr;
-use es_cluster::lock::{Lock, LockKey, Locked};
-use es_cluster::model::Bundle;
 use es_cluster::model::{Digest, Secret};
 use indexmap::IndexMap;
 use std::collections::{BTreeMap, BTreeSet};
@@ -116,29 +115,14 @@ pub(crate) fn platform_of(files: &dyn Files, path: &str) -> Platform {
 /// The same, or the mistakes as an operator sees them.
 pub(crate) fn expanded(files: &dyn Files, path: &str) -> Result<Platform, String> {
     static SHIPPED: LazyLock<KnownModules> = LazyLock::new(|| KnownModules::read(&DiskFiles, &modules()));
-    let (loaded, found, sources) = SHIPPED.load(files, path);
+    expanded_with(&SHIPPED, files, path)
+}
+
+/// The same with other modules.
+pub(crate) fn expanded_with(modules: &KnownModules, files: &dyn Files, path: &str) -> Result<Platform, String> {
+    let (loaded, found, sources) = modules.load(files, path);
     let Some(loaded) = loaded else { return Err(shown(found, &sources)) };
-    let mut lock = Lock::default();
-    let of_roles = loaded.cluster.roles.iter().flat_map(|role| &role.versions);
-    let mut wanted: Vec<LockKey> = of_roles
-        .map(|(module, version)| LockKey { module: module.clone(), plugin: None, version: version.value.clone() })
-        .collect();
-    for (module, spec) in &loaded.cluster.versions {
-        let plugins = spec.plugins.iter().map(|(plugin, version)| (Some(plugin.clone()), version));
-        let versions = [(None, &spec.version)].into_iter().chain(plugins);
-        wanted.extend(versions.map(|(plugin, version)| LockKey {
-            module: module.clone(),
-            plugin,
-            version: version.value.clone(),
-        }));
-    }
-    for key in wanted {
-        let into = key.plugin.as_ref().map(|plugin| format!("plugins/{plugin}")).unwrap_or_default();
-        let name = key.to_string().replace(' ', "-");
-        let part = Bundle { bundle: Digest::of(name.as_bytes()), name, size: 1, into };
-        let locked = Locked { source: String::new(), files: Vec::new(), bundle: Some(part), system: None };
-        lock.artifacts.insert(key, locked);
-    }
+    let lock = made_up_lock(&loaded.cluster);
     let known = |name: &String| (name.clone(), secret(name));
     let secrets: IndexMap<String, Secret> = loaded.cluster.secrets.keys().map(known).collect();
     let (platform, found) = expand(&loaded, &lock, Digest::of(b""), &secrets);
@@ -171,7 +155,7 @@ fn a_role_may_have_a_java_of_its_own() {
     assert!(code == Some(1) && refused.contains("`sdc` 3.7.2 with `jdk` 7.0.80 does not work"), "{refused}");
 }
 
-fn text(instance: &Instance) -> String {
+pub(crate) fn text(instance: &Instance) -> String {
     let mut text = String::new();
     _ = writeln!(
         text,

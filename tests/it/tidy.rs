@@ -33,6 +33,7 @@ const PROTOCOL: &[&str] = &[
     "src/config/module/probe.rs",
     "src/model/probe.rs",
     "src/probe/exchange.rs",
+    "src/probe/given.rs",
     "src/probe/kafka.rs",
     "src/probe/kafka/",
     "src/probe/mod.rs",

@@ -1,25 +1,33 @@
 # Gives an empty disk the id of the cluster, before the start.
+# usage: format.sh JAVA LIBS CONF FIRST NEW_ID VOTERS ID_NODE CLUSTER_TOOL BROKERS LOGIN FOLDER...
+#   FIRST    a file that exists during the first start of the whole cluster, which then gets NEW_ID
+#   VOTERS   the first voters of a dynamic quorum; empty for a broker, and for a static quorum
+#   ID_NODE  where ZooKeeper has the id of a running cluster; if it is empty, the brokers are asked
+#   LOGIN    the file with which tools connect; empty for plaintext
 set -u
+java=$1 libs=$2 conf=$3 first=$4 new_id=$5 voters=$6 id_node=$7 cluster_tool=$8 brokers=$9 login=${10}
+shift 10
+
 empty=
-for folder in {{ dirs.all_data | join(' ') }}; do [ -e "$folder/meta.properties" ] || empty=yes; done
+for folder; do [ -e "$folder/meta.properties" ] || empty=yes; done
 [ "$empty" ] || exit 0
-tool() { {{ jdk.home }}/bin/java -Xmx128m -cp '{{ software }}/libs/*' "$@"; }
-if [ -e {{ dirs.run }}.first ]; then
-    # The id of a new cluster follows from its name, so that all members have the same one.
-    id={{ (cluster.name ~ '/' ~ service.name) | uuid }}
+
+tool() { "$java" -Xmx128m -cp "$libs" "$@"; }
+if [ -e "$first" ]; then
+    id=$new_id
+elif [ "$id_node" ]; then
+    id=$(sh "$conf/zookeeper.sh" "get $id_node" | sed -n 's/.*"id":"\([^"]*\)".*/\1/p')
 else
-{%- if copies_to_zookeeper %}
-    id=$(sh {{ conf }}/zookeeper.sh 'get {{ chroot }}/cluster/id' | sed -n 's/.*"id":"\([^"]*\)".*/\1/p')
-{%- else %}
-    id=$(tool {{ 'org.apache.kafka.tools.ClusterTool' if has_tools else 'kafka.tools.ClusterTool' }} cluster-id \
-        --bootstrap-server {{ bootstrap }} {{ tool_options | replace('--command-config', '-c') }} | sed -n 's/^Cluster ID: //p')
-{%- endif %}
+    id=$(tool "$cluster_tool" cluster-id --bootstrap-server "$brokers" ${login:+-c "$login"} | sed -n 's/^Cluster ID: //p')
 fi
 [ "$id" ] || { echo "the id of the cluster is not known: no other member answers" >&2; exit 1; }
-{%- if is_dynamic and is_controller %}
-# The voters of a new cluster are known by the ids of their folders, which follow from their names, too.
-voters=--no-initial-controllers
-[ -e {{ dirs.run }}.first ] && voters=--initial-controllers={% for one in controllers %}{{ one.ordinal }}@{{ addresses([one], "controller_port", controller_listener.address) }}:{{ (cluster.name ~ "/" ~ one.name) | uuid }}{{ "," if not loop.last }}{% endfor %}
-{%- endif %}
+
+if [ -z "$voters" ]; then
+    quorum=
+elif [ -e "$first" ]; then
+    quorum=--initial-controllers=$voters
+else
+    quorum=--no-initial-controllers
+fi
 # The id may begin with a dash.
-tool kafka.tools.StorageTool format --ignore-formatted "--cluster-id=$id"{{ ' "$voters"' if is_dynamic and is_controller }} -c {{ conf }}/server.properties
+tool kafka.tools.StorageTool format --ignore-formatted "--cluster-id=$id" ${quorum:+"$quorum"} -c "$conf/server.properties"

@@ -1,4 +1,6 @@
 # Sends commands to ZooKeeper, and prints its answers.
-# usage: zookeeper.sh COMMAND...
-printf '%s\n' "$@" | {{ jdk.home }}/bin/java -Xmx64m -cp '{{ software }}/libs/*' org.apache.zookeeper.ZooKeeperMain \
-    -server {{ addresses(zookeepers, 'client_port') }} 2>&1
+# usage: zookeeper.sh JAVA LIBS MEMBERS COMMAND...
+set -u
+java=$1 libs=$2 members=$3
+shift 3
+printf '%s\n' "$@" | "$java" -Xmx64m -cp "$libs" org.apache.zookeeper.ZooKeeperMain -server "$members" 2>&1

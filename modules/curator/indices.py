@@ -7,41 +7,23 @@ import json
 import math
 import re
 import sys
-{%- if current_client %}
-import warnings
-{%- endif %}
 from datetime import date, datetime, timedelta, timezone
 from typing import Dict, List, Optional
+from urllib.parse import quote
 
-from elasticsearch{{ newest if current_client }} import Elasticsearch
+from http_client import Access, Client
 
 # Days whose largest index says how large the next one will be.
 RECENT = 7
+# Seconds for the snapshot of one index.
+SNAPSHOT_WITHIN = 21600
+# Most bytes of an answer: the list of all snapshots is one.
+LARGEST = 256 << 20
 
 with open("settings.json", encoding="utf-8") as file:
     SETTINGS = json.load(file)
-{%- if current_client %}
-# The client would like other names for some arguments, and takes these.
-warnings.filterwarnings("ignore", category=DeprecationWarning)
-{%- endif %}
-{%- if search_trusts %}
-with open("search-ca.pem", "w", encoding="utf-8") as file:
-    file.write(SETTINGS["ca"])
-{%- endif %}
-{%- if search_user or search_trusts %}
-CLIENT = Elasticsearch(
-    SETTINGS["hosts"],
-    {{ "request_timeout" if current_client else "timeout" }}=SETTINGS["timeout"],
-{%- if search_user %}
-    {{ "basic_auth" if current_client else "http_auth" }}=(SETTINGS["user"], SETTINGS["password"]),
-{%- endif %}
-{%- if search_trusts %}
-    ca_certs="search-ca.pem",
-{%- endif %}
-)
-{%- else %}
-CLIENT = Elasticsearch(SETTINGS["hosts"], {{ "request_timeout" if current_client else "timeout" }}=SETTINGS["timeout"])
-{%- endif %}
+ACCESS = Access.of_settings(SETTINGS)
+CLIENT = Client(ACCESS, SETTINGS["timeout"], LARGEST)
 TODAY = datetime.now(timezone.utc).date()
 DRY_RUN = "--dry-run" in sys.argv
 
@@ -56,6 +38,10 @@ class Index:
         self.size = int(row["pri.store.size"] or 0)
 
 
+def path(*parts: str) -> str:
+    return "".join("/" + quote(part, safe="") for part in parts)
+
+
 def day_of(name: str) -> Optional[date]:
     # The job `reindex` puts this before the names of indices that it replaces.
     name = re.sub(r"^reindexed-v\d+-", "", name)
@@ -66,7 +52,8 @@ def day_of(name: str) -> Optional[date]:
 
 
 def indices() -> List[Index]:
-    rows = CLIENT.cat.indices(index=SETTINGS["prefix"] + "*", h="index,status,pri.store.size", bytes="b", format="json")
+    pattern = quote(SETTINGS["prefix"], safe=",*") + "*"
+    rows = CLIENT.call("GET", f"/_cat/indices/{pattern}?h=index,status,pri.store.size&bytes=b&format=json").json()
     dated = [(row, day_of(row["index"])) for row in rows]
     return sorted((Index(row, day) for row, day in dated if day), key=lambda index: index.day)
 
@@ -92,25 +79,25 @@ def tomorrow() -> None:
     sizes = [index.size for index in known if TODAY - timedelta(days=RECENT) <= index.day < TODAY]
     shards = max(1, math.ceil(max(sizes, default=0) / SETTINGS["shard_size"]))
     if tell(f"create {name} with {shards} shards"):
-        CLIENT.indices.create(index=name, body={"settings": {"number_of_shards": shards}})
+        CLIENT.call("PUT", path(name), {"settings": {"number_of_shards": shards}})
 
 
 def close() -> None:
     for index in older_than(SETTINGS["close_after"]):
         if index.is_open and index.name not in SETTINGS["keep_open"] and tell(f"close {index.name}"):
-            CLIENT.indices.close(index=index.name)
+            CLIENT.call("POST", path(index.name, "_close"), repeatable=True)
 
 
 def reopen() -> None:
     for index in indices():
         if not index.is_open and index.name in SETTINGS["keep_open"] and tell(f"open {index.name}"):
-            CLIENT.indices.open(index=index.name)
+            CLIENT.call("POST", path(index.name, "_open"), repeatable=True)
 
 
 def snapshot() -> None:
     """Each index has a snapshot of its own, with its name."""
     repository = SETTINGS["repository"]
-    saved = CLIENT.snapshot.get(repository=repository, snapshot="_all")["snapshots"]
+    saved = CLIENT.call("GET", path("_snapshot", repository, "_all")).json()["snapshots"]
     whole = {one["snapshot"] for one in saved if one["state"] == "SUCCESS"}
     for index in older_than(SETTINGS["snapshot_after"]):
         if index.name in whole:
@@ -119,11 +106,13 @@ def snapshot() -> None:
             print(f"{index.name} is closed, so it can't be saved")
         elif tell(f"save {index.name} in {repository}"):
             body = {"indices": index.name, "include_global_state": False}
-            made = CLIENT.snapshot.create(
-                repository=repository, snapshot=index.name, body=body, wait_for_completion=True, request_timeout=21600
-            )
+            target = path("_snapshot", repository, index.name) + "?wait_for_completion=true"
+            made = Client(ACCESS, SNAPSHOT_WITHIN).call("PUT", target, body).json()
             if made["snapshot"]["state"] != "SUCCESS":
                 sys.exit(f"{index.name}: the snapshot is {made['snapshot']['state']}")
 
 
-{"tomorrow": tomorrow, "close": close, "open": reopen, "snapshot": snapshot}[sys.argv[1]]()
+try:
+    {"tomorrow": tomorrow, "close": close, "open": reopen, "snapshot": snapshot}[sys.argv[1]]()
+except OSError as error:
+    sys.exit(str(error))

@@ -1,20 +1,21 @@
-# PyYAML asks which loader reads a file; this program does not say.
+"""Runs Curator.
+
+run.py PRODUCT ARGUMENT…    PRODUCT is elasticsearch or opensearch; the arguments are Curator's own
+"""
+
+import sys
+
 import yaml
 
+# PyYAML asks which loader reads a file; this program does not say.
 load = yaml.load
 yaml.load = lambda text, Loader=yaml.SafeLoader: load(text, Loader=Loader)
-{%- if search_trusts %}
 
-with open("search-ca.pem", "w", encoding="utf-8") as file:
-    file.write({{ search_trusts | tojson }})
-{%- endif %}
-{%- if on_opensearch %}
+if sys.argv.pop(1) == "opensearch":
+    # Curator refuses versions that it does not know. The first OpenSearch was Elasticsearch 7.10.2.
+    import curator.utils
 
-# Curator refuses versions that it does not know. The first OpenSearch was Elasticsearch 7.10.2.
-import curator.utils  # noqa: E402
-
-curator.utils.get_version = lambda client: (7, 10, 2)
-{%- endif %}
+    curator.utils.get_version = lambda client: (7, 10, 2)
 
 from curator.cli import cli  # noqa: E402
 

@@ -5,7 +5,6 @@ rules.py check CONF     prints what differs, a line for each; nothing when nothi
 rules.py status CONF    prints JSON: how many are declared, what is wrong, which others there are
 rules.py start CONF COMMAND…    runs the service in its folder, and has its rules in step as soon as it answers
 """
-import base64
 import contextlib
 import ctypes
 import functools
@@ -14,13 +13,15 @@ import os
 import re
 import shutil
 import signal
-import ssl
 import subprocess
 import sys
 import time
-import urllib.error
-import urllib.request
 from pathlib import Path
+
+# Probes do not get the environment of the process, and the folder of configuration must stay as it is.
+sys.dont_write_bytecode = True
+
+from http_client import Access, Client, Endpoint, Refused  # noqa: E402
 
 # The first line of a rule that is ours: it says where to change it.
 OURS = "# declared beside cluster.kdl: what is changed here is changed back\n"
@@ -35,19 +36,14 @@ class Server:
     def __init__(self, conf):
         with open(conf / "rules.json", encoding="utf-8") as file:
             self.about = json.load(file)
+        self.client = Client(Access([Endpoint.of_url(self.about["url"])]), 5, LARGEST)
+        self.search = Client(Access.of_settings(self.about["search"]), 5, LARGEST)
 
-    def ask(self, method, path, body=None, base=None):
-        data = None if body is None else json.dumps(body).encode()
-        request = urllib.request.Request((base or self.about["url"]) + path, data, {"Content-Type": "application/json"}, method=method)
-        if base and "user" in self.about:
-            login = f"{self.about['user']}:{self.about['password']}".encode()
-            request.add_header("Authorization", "Basic " + base64.b64encode(login).decode())
-        trusted = ssl.create_default_context(cafile=self.about.get("ca"))
+    def ask(self, method, path, body=None):
         try:
-            with urllib.request.urlopen(request, timeout=5, context=trusted) as answer:
-                return answer.read(LARGEST).decode()
-        except urllib.error.HTTPError as error:
-            raise OSError(f"{method} {path}: {error.code} {error.read(500).decode('utf-8', 'replace')}") from error
+            return self.client.call(method, path, body).text
+        except Refused as error:
+            raise OSError(f"{method} {path}: {error.status} {error}") from error
 
     def rules(self):
         """The texts of its rules by their names."""
@@ -61,17 +57,15 @@ class Server:
         oldest = max(time.time() - int(self.about["fresh"]), int(started.read_text()) if started.exists() else 0)
         since = {"range": {"@timestamp": {"gte": int(oldest * 1000), "format": "epoch_millis"}}}
         query = {"size": 0, "query": since}
-        why = OSError("no Elasticsearch is declared")
+        path = "/{0}_status,{0}/{1}".format(self.about["index"], SEARCH)
         # Its own mapping has names as keywords; one that was made by itself has them below the text.
         for field in ("rule_name", "rule_name.keyword"):
             query["aggs"] = {"names": {"terms": {"field": field, "size": 10000}}}
-            for base in self.about["elasticsearch"]:
-                try:
-                    path = "/{0}_status,{0}/{1}".format(self.about["index"], SEARCH)
-                    found = json.loads(self.ask("POST", path, query, base)).get("aggregations", {})
-                    return {bucket["key"] for bucket in found.get("names", {}).get("buckets", [])}
-                except OSError as error:
-                    why = error
+            try:
+                found = self.search.call("POST", path, query, repeatable=True).json().get("aggregations", {})
+                return {bucket["key"] for bucket in found.get("names", {}).get("buckets", [])}
+            except Refused as error:
+                why = error
         raise why
 
 

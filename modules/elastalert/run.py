@@ -2,24 +2,28 @@
 
 run.py CONFIG INDEX LEVEL          makes the index that it writes to, if need be, then runs the rules
 run.py --fresh CONFIG INDEX AGE    whether it has run its rules in the last AGE seconds, by its own records
+
+Its settings are in run.json, beside CONFIG.
 """
-{%- if search_https or search_user %}
-import base64
-{%- endif %}
 import importlib.abc
 import importlib.machinery
 import json
 import sys
 import time
 import types
-import urllib.request
 from pathlib import Path
 
+# Probes do not get the environment of the process, and the folders of configuration and software must stay as they are.
+sys.dont_write_bytecode = True
+
+from http_client import Access, Client, Endpoint  # noqa: E402
+
+SETTINGS = json.loads(Path(__file__).with_name("run.json").read_text(encoding="utf-8"))
 # The time of its start: what the process before it has run says nothing of this one.
-SINCE = Path({{ (dirs.run ~ "/since") | tojson }})
+SINCE = Path(SETTINGS["since"])
 # The copies of a shard refresh at different times. With a preference, every search goes to the same copy.
 SEARCH = "_search?ignore_unavailable=true&preference=es_cluster"
-ABSENT = ("aws_requests_auth", "boto3", "exotel", "jira", "jsonpointer", "pyzabbix", "stomp", "tencentcloud", "twilio"{{ ', "zabbix_utils"' if version_at_least(version, "2.4.0") }})
+ABSENT = ("aws_requests_auth", "boto3", "exotel", "jira", "jsonpointer", "pyzabbix", "stomp", "tencentcloud", "twilio", "zabbix_utils")
 
 
 class Absent(Exception):
@@ -63,29 +67,17 @@ def prepare():
     sys.modules["envparse"] = envparse
 
 
-def hosts(config):
+def access(config):
+    """The nodes and the login that ElastAlert itself uses: `config` of the role may add to them."""
+    # The host may have no PyYAML of its own.
+    sys.path.insert(0, SETTINGS["software"])
     import yaml
 
-    with open(config, encoding="utf-8") as file:
-        return yaml.safe_load(file)["es_hosts"]
-{%- if search_https or search_user %}
-
-
-def opener(config):
-    """Logs in to the nodes, and checks their certificates."""
-    import ssl
-
-    import yaml
-
-    with open(config, encoding="utf-8") as file:
-        given = yaml.safe_load(file)
-    tls = urllib.request.HTTPSHandler(context=ssl.create_default_context(cafile=given.get("ca_certs")))
-    made = urllib.request.build_opener(tls)
-    if "es_username" in given:
-        login = f"{given['es_username']}:{given.get('es_password', '')}".encode()
-        made.addheaders = [("Authorization", "Basic " + base64.b64encode(login).decode())]
-    return made
-{%- endif %}
+    given = yaml.safe_load(Path(config).read_text(encoding="utf-8"))
+    scheme = "https" if given.get("use_ssl") else "http"
+    endpoints = [Endpoint.of_url(f"{scheme}://{host}") for host in given["es_hosts"]]
+    ca = Path(given["ca_certs"]).read_text(encoding="utf-8") if given.get("ca_certs") else None
+    return Access(endpoints, ca, given.get("es_username"), given.get("es_password", given.get("es_bearer")))
 
 
 def fresh(config, index, age):
@@ -95,35 +87,28 @@ def fresh(config, index, age):
         "query": {"range": {"@timestamp": {"gte": int(oldest * 1000), "format": "epoch_millis"}}},
         "aggs": {"last": {"max": {"field": "@timestamp"}}},
     }
-    why = "no Elasticsearch is declared"
-    for host in hosts(config):
+    try:
         # From version 6 on each kind of record has an index of its own.
-        url = f"{{ search_scheme }}://{host}/{index}_status,{index}/{SEARCH}"
-        ask = urllib.request.Request(url, json.dumps(query).encode(), {"Content-Type": "application/json"})
-        try:
-            with {{ "opener(config).open" if search_https or search_user else "urllib.request.urlopen" }}(ask, timeout=5) as answer:
-                body = json.load(answer)
-        except OSError as error:
-            why = f"{host}: {error}"
-            continue
-        total = body["hits"]["total"]
-        total = total["value"] if isinstance(total, dict) else total
-        last = (body.get("aggregations", {}).get("last", {}).get("value") or 0) / 1000
-        print(f"rules ran at {time.strftime('%Y-%m-%dT%H:%M:%SZ', time.gmtime(last))}" if total else f"no rule was run in the last {round(time.time() - oldest)} s")
-        return 0 if total else 1
-    print(why)
-    return 1
+        path = f"/{index}_status,{index}/{SEARCH}"
+        body = Client(access(config), timeout=5).call("POST", path, query, repeatable=True).json()
+    except (OSError, ValueError) as error:
+        print(error)
+        return 1
+    total = body["hits"]["total"]
+    total = total["value"] if isinstance(total, dict) else total
+    last = (body.get("aggregations", {}).get("last", {}).get("value") or 0) / 1000
+    print(f"rules ran at {time.strftime('%Y-%m-%dT%H:%M:%SZ', time.gmtime(last))}" if total else f"no rule was run in the last {round(time.time() - oldest)} s")
+    return 0 if total else 1
 
 
 def run(config, index, level):
     prepare()
     SINCE.write_text(str(int(time.time())))
-{%- if on_opensearch and search_major | int > 1 %}
-    import elastalert.util
+    if SETTINGS["assumed_version"]:
+        import elastalert.util
 
-    # It would ask a node, which may say that it is 7.10.2 for the sake of other clients.
-    elastalert.util.get_version_from_cluster_info = lambda client: "8.2.0"
-{%- endif %}
+        # It would ask a node, which may say that it is 7.10.2 for the sake of other clients.
+        elastalert.util.get_version_from_cluster_info = lambda client: SETTINGS["assumed_version"]
     from elastalert import create_index, elastalert
 
     sys.argv = ["elastalert-create-index", "--config", config, "--index", index, "--old-index", ""]

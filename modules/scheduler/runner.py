@@ -10,7 +10,8 @@ import time
 from typing import Any, Dict, List, Tuple
 
 from claims import Job, Spec, Store
-from stores import Documents, Files
+from http_client import Access
+from stores import Continued, Documents, Files
 from times import Daily, Every, Schedule
 from work import Command, Host, write
 from zookeeper import Nodes
@@ -87,10 +88,12 @@ class Runner:
         return Job(spec, self.store(shared), self.host)
 
     def store(self, shared: Any) -> Store:
-        if not shared:
-            return Files(self.settings["data"])
+        own = Files(self.settings["data"])
+        return Continued(self.shared_store(shared), own) if shared else own
+
+    def shared_store(self, shared: Dict[str, Any]) -> Store:
         if shared["kind"] == "documents":
-            return Documents(shared["hosts"], self.settings["cluster"], shared["typed"])
+            return Documents(Access.of_settings(shared), self.settings["cluster"], shared["typed"])
         servers = [(address, port) for address, port in shared["servers"]]
         return Nodes(servers, f"/es_cluster/{self.settings['cluster']}/jobs")
 

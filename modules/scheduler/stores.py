@@ -1,14 +1,12 @@
 """Records of jobs in files of this host, or in documents of the search service."""
 
-import json
 import os
 import random
-import urllib.error
 import urllib.parse
-import urllib.request
-from typing import Any, Dict, List, Tuple
+from typing import Any, Dict, Tuple
 
 from claims import NoAnswer, Store
+from http_client import Access, Client, Misconfigured
 from work import write
 
 # Seconds for one request.
@@ -47,11 +45,33 @@ class Files(Store):
         return os.path.join(self.folder, name + ".record")
 
 
+class Continued(Store):
+    """A store of all hosts. It begins with the record that this host has kept alone, so earlier runs stay known."""
+
+    def __init__(self, shared: Store, earlier: Store) -> None:
+        self.shared, self.earlier = shared, earlier
+
+    def read(self, name: str) -> Tuple[str, str]:
+        version, text = self.shared.read(name)
+        own = "" if version else self.earlier.read(name)[1]
+        if not own:
+            return version, text
+        self.shared.write(name, "", own)
+        return self.shared.read(name)
+
+    def write(self, name: str, version: str, text: str) -> bool:
+        return self.shared.write(name, version, text)
+
+
 class Documents(Store):
     """In the search service. `typed`: it is older than 7.0, where documents have a type."""
 
-    def __init__(self, hosts: List[str], cluster: str, typed: bool) -> None:
-        self.hosts, self.cluster = hosts, cluster
+    def __init__(self, access: Access, cluster: str, typed: bool) -> None:
+        # Hosts begin with different nodes.
+        endpoints = random.sample(access.endpoints, len(access.endpoints))
+        self.client = Client(access._replace(endpoints=endpoints), TIMEOUT, LONGEST)
+        self.client.busy = range(500, 600)
+        self.cluster = cluster
         self.type = "doc" if typed else "_doc"
         self.typed = typed
 
@@ -60,7 +80,7 @@ class Documents(Store):
         if status == 404:
             return "", ""
         if status != 200:
-            raise NoAnswer(f"the search service answers {status}")
+            raise NoAnswer(f"the search service answers {status}: {body}")
         if self.typed:
             version = f"version={body['_version']}"
         else:
@@ -70,11 +90,11 @@ class Documents(Store):
     def write(self, name: str, version: str, text: str) -> bool:
         if not version:
             self._make_index()
-        status, _ = self._ask("PUT", f"{self._path(name)}?{version or 'op_type=create'}", {"record": text})
+        status, body = self._ask("PUT", f"{self._path(name)}?{version or 'op_type=create'}", {"record": text})
         if status == 409:
             return False
         if status not in (200, 201):
-            raise NoAnswer(f"the search service answers {status}")
+            raise NoAnswer(f"the search service answers {status}: {body}")
         return True
 
     def _path(self, name: str) -> str:
@@ -92,22 +112,11 @@ class Documents(Store):
             raise NoAnswer(f"the search service answers {status}: {answer}")
 
     def _ask(self, method: str, path: str, body: Any = None) -> Tuple[int, Any]:
-        """Asks the nodes in any order until one answers. A write that is sent twice changes the record once."""
-        data = None if body is None else json.dumps(body).encode()
-        why = "it has no nodes"
-        for host in random.sample(self.hosts, len(self.hosts)):
-            request = urllib.request.Request(host + path, data, {"Content-Type": "application/json"}, method=method)
-            try:
-                with OPENER.open(request, timeout=TIMEOUT) as answer:
-                    return answer.status, json.loads(answer.read(LONGEST))
-            except urllib.error.HTTPError as error:
-                if error.code < 500:
-                    return error.code, error.read(1000).decode(errors="replace")
-                why = f"{host} answers {error.code}"
-            except (OSError, ValueError) as error:
-                why = f"{host}: {error}"
-        raise NoAnswer(f"the search service does not answer: {why}")
-
-
-# Without the proxy that the environment may name.
-OPENER = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        """The status, and the body or the reason of an error. A write that is sent twice changes the record once."""
+        try:
+            answer = self.client.send(method, path, body, repeatable=True)
+            return answer.status, answer.json() if answer.status < 400 else answer.reason()
+        except Misconfigured as error:
+            raise NoAnswer(f"the search service can't be used: {error}") from error
+        except (OSError, ValueError) as error:
+            raise NoAnswer(f"the search service does not answer: {error}") from error

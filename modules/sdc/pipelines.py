@@ -6,16 +6,18 @@ pipelines.py status CONF    prints JSON: how many run, what is wrong, which othe
 pipelines.py version CONF   prints its version
 pipelines.py start CONF COMMAND…    becomes the service, and has its pipelines in step as soon as it answers
 """
-import base64
 import json
 import os
 import shutil
 import re
 import sys
 import time
-import urllib.error
-import urllib.request
 from pathlib import Path
+
+# The folder of configuration must stay as it is.
+sys.dont_write_bytecode = True
+
+from http_client import Access, Client, Endpoint, Refused  # noqa: E402
 
 OURS = "es_cluster"
 ACTIVE = {"STARTING", "RUNNING", "RETRY", "FINISHING", "STOPPING", "CONNECTING", "DISCONNECTING", "DISCONNECTED"}
@@ -28,20 +30,15 @@ class Collector:
     def __init__(self, conf):
         with open(conf / "pipelines.json", encoding="utf-8") as file:
             about = json.load(file)
-        self.url, self.headers = about["url"], {"X-Requested-By": OURS, "Content-Type": "application/json"}
-        if "password" in about:
-            word = base64.b64encode(f"{about['user']}:{about['password']}".encode()).decode()
-            self.headers["Authorization"] = f"Basic {word}"
+        access = Access([Endpoint.of_url(about["url"])], user=about.get("user"), password=about.get("password"))
+        self.client = Client(access, 10, LARGEST)
+        self.client.headers["X-Requested-By"] = OURS
 
     def ask(self, method, path, body=None):
-        data = None if body is None else json.dumps(body).encode()
-        request = urllib.request.Request(self.url + path, data, self.headers, method=method)
         try:
-            with urllib.request.urlopen(request, timeout=10) as answer:
-                text = answer.read(LARGEST)
-        except urllib.error.HTTPError as error:
-            raise OSError(f"{method} {path}: {error.code} {error.read(500).decode('utf-8', 'replace')}") from error
-        return json.loads(text) if text else None
+            return self.client.call(method, path, body).json()
+        except Refused as error:
+            raise OSError(f"{method} {path}: {error.status} {error}") from error
 
     def states(self):
         return {name: one["status"] for name, one in self.ask("GET", "/rest/v1/pipelines/status").items()}

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any, Tuple
 
 FRAGMENTS = Path(__file__).resolve().parent.parent.parent / "modules/fragments"
-sys.path += [str(FRAGMENTS / "reindex"), str(FRAGMENTS / "lifecycle")]
+sys.path += [str(FRAGMENTS / "reindex"), str(FRAGMENTS / "lifecycle"), str(FRAGMENTS / "http")]
 
 import lifecycle
 from search_service import SearchService
@@ -29,8 +29,7 @@ class Lifecycle(unittest.TestCase):
     def start(self, *about: str) -> SearchService:
         service = SearchService(*about)
         self.addCleanup(service.close)
-        node = {"address": "127.0.0.1", "port": service.port, "name": "node1"}
-        settings = {"nodes": [node], "https": False, "ca": "", "user": "", "password": ""}
+        settings = {"endpoints": [{"address": "127.0.0.1", "port": service.port}]}
         (self.conf / "lifecycle.json").write_text(json.dumps(settings))
         return service
 
@@ -73,9 +72,11 @@ class Lifecycle(unittest.TestCase):
                 (self.conf / "lifecycle" / name).unlink()
 
     def test_a_refusal_of_the_service_is_told(self) -> None:
-        self.start().login = "Basic x"
+        service = self.start()
+        service.login = "Basic x"
         self.declare("a.json", ELASTICSEARCH)
-        self.assertEqual(self.run_program("check", "/_ilm/policy/"), (1, "missing authentication credentials\n"))
+        said = f"127.0.0.1:{service.port} needs a login, and none is declared: missing authentication credentials\n"
+        self.assertEqual(self.run_program("check", "/_ilm/policy/"), (1, said))
 
 
 if __name__ == "__main__":

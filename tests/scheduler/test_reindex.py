@@ -5,20 +5,20 @@ import copy
 import io
 import itertools
 import json
-import subprocess
 import sys
-import tempfile
 import unittest
 from pathlib import Path
 from typing import Any, Dict, List, Tuple
 from unittest import mock
 
-sys.path.append(str(Path(__file__).resolve().parent.parent.parent / "modules/fragments/reindex"))
+FRAGMENTS = Path(__file__).resolve().parent.parent.parent / "modules/fragments"
+sys.path += [str(FRAGMENTS / "reindex"), str(FRAGMENTS / "http")]
 
 import cluster
 import indices
 import reindex
 import service
+from certificates import certificate_for
 from search_service import Problem, SearchService
 
 OLD = 6082399
@@ -41,8 +41,7 @@ class Reindex(unittest.TestCase):
         return started
 
     def run_job(self, on: SearchService, *words: str, **settings: Any) -> Tuple[int, str]:
-        node = {"address": "127.0.0.1", "port": on.port, "name": "node1"}
-        whole: Dict[str, Any] = {"nodes": [node], "https": False, "ca": "", "user": "", "password": "", "reads": None}
+        whole: Dict[str, Any] = {"endpoints": [{"address": "127.0.0.1", "port": on.port}], "reads": None}
         said = io.StringIO()
         with contextlib.redirect_stdout(said), contextlib.redirect_stderr(said):
             status = reindex.main({**whole, "may_refuse": [], "rate": None, **settings}, "--dry-run" in words)
@@ -263,7 +262,7 @@ class Reindex(unittest.TestCase):
         on.close()
         status, said = self.run_job(on)
         self.assertEqual(status, 1)
-        self.assertIn("no answer: 127.0.0.1: [Errno 111] Connection refused\n  help: run the job again", said)
+        self.assertIn(f"no answer: 127.0.0.1:{on.port}: [Errno 111] Connection refused\n  help: run the job", said)
 
     def test_a_login_is_sent(self) -> None:
         on = self.start()
@@ -275,26 +274,17 @@ class Reindex(unittest.TestCase):
             on.login = login
             self.assertEqual(self.run_job(on, "--dry-run", **settings)[0], 0)
             status, said = self.run_job(on, password="wrong")
-            self.assertEqual((status, said), (1, "the service refused a request: missing authentication credentials\n"))
+            self.assertEqual(status, 1)
+            self.assertIn("rejects the token: missing authentication credentials\n  help: check `https`", said)
 
     def test_a_service_with_tls_is_asked_only_if_its_certificate_is_valid(self) -> None:
-        folder = tempfile.TemporaryDirectory()
-        self.addCleanup(folder.cleanup)
-        key, certificate = f"{folder.name}/key.pem", f"{folder.name}/certificate.pem"
-        make = (
-            f"openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=node1 -addext subjectAltName=DNS:node1 -keyout {key}"
-        )
-        subprocess.run([*make.split(), "-out", certificate], check=True, stderr=subprocess.DEVNULL)
-        on = self.start()
-        on.use_tls(certificate, key)
-        ca = Path(certificate).read_text()
-        self.assertEqual(self.run_job(on, https=True, ca=ca), (0, "Elasticsearch 8 can read all indices\n"))
-        elsewhere = [{"address": "127.0.0.1", "port": on.port, "name": "node2"}]
-        wrong: List[Dict[str, Any]] = [{"ca": ""}, {"ca": ca, "nodes": elsewhere}]
-        for settings in wrong:
-            status, said = self.run_job(on, https=True, **settings)
-            self.assertEqual(status, 1)
-            self.assertIn("127.0.0.1: its certificate is not valid", said)
+        on, own = self.start(), certificate_for("node1")
+        on.use_tls(own.file, own.key_file)
+        node = {"address": "127.0.0.1", "port": on.port, "tls": True, "server_name": "node1"}
+        self.assertEqual(self.run_job(on, endpoints=[node], ca=own.pem), (0, "Elasticsearch 8 can read all indices\n"))
+        status, said = self.run_job(on, endpoints=[node])
+        self.assertEqual(status, 1)
+        self.assertIn(f"127.0.0.1:{on.port}: its certificate is not valid", said)
 
     def test_what_each_version_reads(self) -> None:
         created = {"5": 5061699, "6": 6082399, "7": 7100299, "8": 8512000, "o1": 135249827, "o2": 136408227}

@@ -10,7 +10,8 @@ import sys
 from pathlib import Path
 from typing import Any, Dict, Optional
 
-from service import NoAnswer, Refused, Service
+from http_client import Refused
+from service import Service
 
 
 def declared(conf: Path) -> Dict[str, Any]:
@@ -73,7 +74,7 @@ def main(what: str, folder: str, path: str) -> int:
     try:
         service = Service(json.loads((conf / "lifecycle.json").read_text(encoding="utf-8")))
         {"check": check, "write": write}[what](service, path, declared(conf))
-    except (NoAnswer, Refused, ValueError, OSError) as error:
+    except (ValueError, OSError) as error:
         print(error)
         return 1
     return 0

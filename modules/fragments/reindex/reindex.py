@@ -21,8 +21,8 @@ from typing import Any, Dict, Optional, Set
 
 import service
 from cluster import Cluster, Unfit, quoted, several
+from http_client import Misconfigured, NoAnswer, Refused, innermost_reason
 from indices import MARK, OURS, Index, LeftOut
-from service import NoAnswer, Refused
 
 # How often the work on one index begins again after a request without an answer.
 TRIES = 10
@@ -220,7 +220,7 @@ class Reindexer:
         response = about.get("response") or {}
         failures, error = response.get("failures", []), about.get("error")
         if failures or error:
-            first = service.reason(json.dumps({"error": error or failures[0].get("cause", failures[0])}))
+            first = innermost_reason(error or failures[0].get("cause", failures[0]))
             way_out = f"change or delete the document, or the whole index: DELETE /{old.name}"
             raise LeftOut(f"a document can't be copied: {first}", way_out)
 
@@ -409,6 +409,9 @@ def main(settings: Dict[str, Any], dry_run: bool) -> int:
         return Reindexer(settings).run(dry_run)
     except Unfit as error:
         print(f"{error}\n  help: {error.way_out}", file=sys.stderr)
+    except Misconfigured as error:
+        way_out = "check `https`, `ca`, `server-name`, `user` and `password` of the role"
+        print(f"{error}\n  help: {way_out}", file=sys.stderr)
     except Refused as error:
         print(f"the service refused a request: {error}", file=sys.stderr)
     except NoAnswer as error:

@@ -1,0 +1,132 @@
+"""The programs of the scheduler, Curator and ElastAlert on a stand-in for a search service with TLS and a login."""
+
+import json
+import shutil
+import subprocess
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+from urllib.parse import parse_qs, urlsplit
+
+sys.path.extend(str(Path(__file__).resolve().parents[2] / "modules" / one) for one in ("scheduler", "fragments/http"))
+
+from certificates import certificate_for
+from claims import NoAnswer
+from runner import Runner
+from search_service import Problem, SearchService
+
+MODULES = Path(__file__).resolve().parents[2] / "modules"
+
+
+class SecuredService(SearchService):
+    """It also keeps documents with their sequence numbers, and gives prepared answers."""
+
+    def __init__(self, name):
+        super().__init__("2.19.4", "opensearch")
+        self.own = certificate_for(name)
+        self.use_tls(self.own.file, self.own.key_file)
+        self.login = "Basic bWU6bXkgcGFzc3dvcmQ="
+        endpoint = {"address": "127.0.0.1", "port": self.port, "tls": True, "server_name": name}
+        self.access = {"endpoints": [endpoint], "ca": self.own.pem, "user": "me", "password": "my password"}
+        self.documents, self.prepared, self.asked = {}, {}, []
+
+    def ask(self, method, url, body):
+        path, query = urlsplit(url).path, parse_qs(urlsplit(url).query)
+        self.asked.append(f"{method} {path}")
+        if "/_doc/" not in path:
+            return self.prepared.get(path, {"acknowledged": True})
+        stored = self.documents.get(path)
+        if method == "GET":
+            if not stored:
+                raise Problem(404, "not found")
+            return stored
+        number = stored["_seq_no"] if stored else -1
+        if query.get("if_seq_no", ["-1"]) != [str(number)]:
+            raise Problem(409, "version conflict")
+        self.documents[path] = {"_seq_no": number + 1, "_primary_term": 1, "_source": body}
+        return {}
+
+
+class Programs(unittest.TestCase):
+    def setUp(self):
+        folder = tempfile.TemporaryDirectory()
+        self.addCleanup(folder.cleanup)
+        self.folder = Path(folder.name)
+
+    def start(self, name="search.invalid"):
+        service = SecuredService(name)
+        self.addCleanup(service.close)
+        return service
+
+    def store(self, service, host, **access):
+        (self.folder / host).mkdir(exist_ok=True)
+        folders = dict.fromkeys(["data", "run", "lock"], str(self.folder / host))
+        shared = {"kind": "documents", "typed": False, **service.access, **access}
+        return Runner({"host": host, "cluster": "c", **folders}).store(shared)
+
+    def run_program(self, program, *words):
+        """As on a host: beside the client, without an environment, and without packages of the host's Python."""
+        for file in (program, "fragments/http/http_client.py"):
+            shutil.copy(MODULES / file, self.folder)
+        command = [sys.executable, "-S", Path(program).name, *words]
+        ran = subprocess.run(command, cwd=self.folder, env={}, capture_output=True, text=True, check=False)
+        return ran.returncode, ran.stdout + ran.stderr
+
+    def test_of_two_hosts_one_changes_the_record(self):
+        service = self.start()
+        first, second = self.store(service, "node1"), self.store(service, "node2")
+        self.assertEqual(first.read("a+b"), ("", ""))
+        self.assertEqual([first.write("a+b", "", "one"), second.write("a+b", "", "two")], [True, False])
+        version, text = second.read("a+b")
+        self.assertEqual(text, "one")
+        self.assertEqual([second.write("a+b", version, "two"), first.write("a+b", version, "three")], [True, False])
+
+    def test_a_record_that_the_first_host_has_kept_alone_moves_to_the_service_once(self):
+        service = self.start()
+        first, second = self.store(service, "node1"), self.store(service, "node2")
+        (self.folder / "node1/a+b.record").write_text("earlier runs")
+        self.assertEqual(first.read("a+b")[1], "earlier runs")
+        version, text = second.read("a+b")
+        self.assertEqual(text, "earlier runs")
+        second.write("a+b", version, "later runs")
+        self.assertEqual(first.read("a+b")[1], "later runs")
+
+    def test_a_job_waits_and_says_why_when_the_login_is_wrong(self):
+        with self.assertRaisesRegex(NoAnswer, "the search service can't be used: .* rejects the user me"):
+            self.store(self.start(), "node1", password="wrong").read("a+b")
+
+    def test_curator_closes_an_old_index(self):
+        service = self.start()
+        row = {"index": "logs-2020.01.01", "status": "open", "pri.store.size": "1"}
+        service.prepared["/_cat/indices/logs-*"] = [row]
+        settings = {"timeout": 30, "prefix": "logs-", "timestring": "%Y.%m.%d", "close_after": 1, "keep_open": []}
+        (self.folder / "settings.json").write_text(json.dumps({**settings, **service.access}))
+        self.assertEqual(self.run_program("curator/indices.py", "close"), (0, "close logs-2020.01.01\n"))
+        self.assertEqual(service.asked[-1], "POST /logs-2020.01.01/_close")
+        service.login = "Basic other"
+        said = f"127.0.0.1:{service.port} rejects the user me or its password: missing authentication credentials\n"
+        self.assertEqual(self.run_program("curator/indices.py", "close"), (1, said))
+
+    def test_the_probe_of_elastalert_needs_no_package_of_the_host_and_writes_nothing(self):
+        service = self.start("127.0.0.1")
+        found = {"hits": {"total": {"value": 1}}, "aggregations": {"last": {"value": 86400000}}}
+        service.prepared["/own_status,own/_search"] = found
+        software = self.folder / "software"
+        software.mkdir()
+        # A stand-in for ElastAlert's own PyYAML: JSON is YAML.
+        (software / "yaml.py").write_text("from json import loads as safe_load")
+        (self.folder / "run.json").write_text(json.dumps({"software": str(software), "since": "since"}))
+        config = {"es_hosts": [f"127.0.0.1:{service.port}"], "ca_certs": service.own.file}
+        config.update(es_username="me", es_password="my password", use_ssl=True)
+        (self.folder / "config.yaml").write_text(json.dumps(config))
+        probe = ("elastalert/run.py", "--fresh", "config.yaml", "own", "60")
+        self.assertEqual(self.run_program(*probe), (0, "rules ran at 1970-01-02T00:00:00Z\n"))
+        self.assertEqual(list(self.folder.rglob("__pycache__")), [])
+        (self.folder / "config.yaml").write_text(json.dumps({**config, "use_ssl": False}))
+        said = f"127.0.0.1:{service.port} speaks TLS, and is declared without it\n"
+        self.assertEqual(self.run_program(*probe), (1, said))
+
+
+if __name__ == "__main__":
+    unittest.main()

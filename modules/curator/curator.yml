@@ -2,10 +2,8 @@
 elasticsearch:
   client:
     hosts:
-{%- for node in search_nodes %}
-      - {{ (search_scheme ~ "://" ~ ((node.https and node.server_name or node.address) | url_host) ~ ":" ~ node.http_port) | tojson }}
-{%- else %}
-      {{ none }}
+{%- for url in search.urls %}
+      - {{ url | tojson }}
 {%- endfor %}
     request_timeout: {{ timeout | seconds }}
 {%- if search_trusts %}
@@ -21,12 +19,10 @@ elasticsearch:
 {%- else -%}
 client:
   hosts:
-{%- for node in search_nodes %}
-    - {{ (((node.https and node.server_name or node.address) | url_host) ~ ":" ~ node.http_port) | tojson }}
-{%- else %}
-    {{ none }}
+{%- for address in search.addresses %}
+    - {{ address | tojson }}
 {%- endfor %}
-{%- if search_https %}
+{%- if search.tls %}
   use_ssl: True
 {%- endif %}
 {%- if search_trusts %}

@@ -1,11 +1,11 @@
-{%- set nodes = search_nodes %}
-es_host: {{ (nodes[0].https and nodes[0].server_name or nodes[0].address) | tojson }}
-es_port: {{ nodes[0].http_port }}
+
+es_host: {{ search.endpoints[0].server_name | tojson }}
+es_port: {{ search.endpoints[0].port }}
 es_hosts:
-{%- for node in nodes %}
-  - {{ (((node.https and node.server_name or node.address) | url_host) ~ ":" ~ node.http_port) | tojson }}
+{%- for address in search.addresses %}
+  - {{ address | tojson }}
 {%- endfor %}
-{%- if search_https %}
+{%- if search.tls %}
 use_ssl: true
 {%- endif %}
 {%- if search_trusts %}

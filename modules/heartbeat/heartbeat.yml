@@ -1,15 +1,14 @@
 # {{ instance.name }}: written by es_cluster, edits by hand are drift.
 name: "{{ host.name }}"
 heartbeat.monitors:
-{%- for service in ["elasticsearch", "opensearch"] if service in watch %}
-{%- for node in services[service] | default([]) %}
+{%- for node in search_nodes %}
 - type: http
   name: "{{ node.name }}"
-  urls: ["{{ "https" if node.https else "http" }}://{{ (node.https and node.server_name or node.address) | url_host }}:{{ node.http_port }}"]
-{%- if node.https and search_trusts %}
-  ssl.certificate_authorities: ["${path.config}/search-ca.pem"]
+  urls: ["{{ node.exports.url }}"]
+{%- if node.exports.tls and ca_file(node) %}
+  ssl.certificate_authorities: ["${path.config}/{{ ca_file(node) }}"]
 {%- endif %}
-{%- if search_user %}
+{%- if search_user and gets_login(node) %}
   username: {{ search_user | tojson }}
 {%- if search_password %}
   password: {{ search_password | tojson }}
@@ -18,24 +17,21 @@ heartbeat.monitors:
   schedule: "@every {{ period | millis }}ms"
   timeout: {{ timeout | millis }}ms
 {%- endfor %}
-{%- endfor %}
-{%- for service in ["kibana", "opensearch-dashboards"] if service in watch %}
-{%- for node in services[service | replace("-", "_")] | default([]) %}
+{%- for node in watched("kibana") + watched("opensearch-dashboards") %}
 - type: http
   name: "{{ node.name }}"
-  urls: ["{{ "https" if node.https else "http" }}://{{ (node.https and node.server_name or node.address) | url_host }}:{{ node.port }}/api/status"]
-{%- if node.https and interface_ca %}
+  urls: ["{{ node.exports.url }}/api/status"]
+{%- if node.exports.tls and interface_ca %}
   ssl.certificate_authorities: ["${path.config}/interface-ca.pem"]
 {%- endif %}
   schedule: "@every {{ period | millis }}ms"
   timeout: {{ timeout | millis }}ms
 {%- endfor %}
-{%- endfor %}
-{%- for service in ["kafka", "zookeeper", "redis", "nginx"] if service in watch %}
-{%- for node in services[service] | default([]) %}
+{%- for watched_module in ["kafka", "zookeeper", "redis", "nginx"] %}
+{%- for node in watched(watched_module) %}
 - type: tcp
   name: "{{ node.name }}"
-  hosts: ["{{ node.address | url_host }}:{{ node.client_port if service == "zookeeper" else node.port }}"]
+  hosts: ["{{ node.exports.address | url_host }}:{{ tcp_port(watched_module, node) }}"]
   schedule: "@every {{ period | millis }}ms"
   timeout: {{ timeout | millis }}ms
 {%- endfor %}
@@ -54,42 +50,16 @@ heartbeat.monitors:
   schedule: "@every {{ period | millis }}ms"
   timeout: {{ timeout | millis }}ms
 {%- endfor %}
-{%- if output == "kafka" %}
-output.kafka:
+output.{{ output }}:
   hosts:
-{%- for host in output_hosts %}
-  - {{ host | tojson }}
+{%- for address in output_addresses %}
+  - {{ address | tojson }}
 {%- endfor %}
-{%- for broker in services.kafka | default([]) if not output_hosts %}
-  - "{{ broker.address | url_host }}:{{ broker.port }}"
+{%- for name, value in output_settings | items if value is not none %}
+  {{ name }}: {{ value | tojson }}
 {%- endfor %}
-  topic: {{ topic | tojson }}
-  required_acks: {{ required_acks }}
-  version: "{{ kafka_version }}"
-setup.template.enabled: false
-{%- else %}
-output.elasticsearch:
-  hosts:
-{%- for host in output_hosts %}
-  - {{ host | tojson }}
-{%- endfor %}
-{%- for node in search_nodes if "data" in node.node_roles | join(" ") and not output_hosts %}
-  - "{{ (node.https and node.server_name or node.address) | url_host }}:{{ node.http_port }}"
-{%- endfor %}
-{%- if search_https and not output_hosts %}
-  protocol: https
-{%- endif %}
-{%- if output_trusts %}
-  ssl.certificate_authorities: ["${path.config}/search-ca.pem"]
-{%- endif %}
-{%- if search_user %}
-  username: {{ search_user | tojson }}
-{%- if search_password %}
-  password: {{ search_password | tojson }}
-{%- endif %}
-{%- endif %}
-  index: "{{ index }}-{{ version }}{{ "-%{+yyyy.MM.dd}" if before_8 }}"
-setup.template.enabled: {{ template }}
+setup.template.enabled: {{ template and output != "kafka" }}
+{%- if output != "kafka" %}
 setup.template.name: "{{ index }}-{{ version }}"
 setup.template.pattern: "{{ index }}-{{ version }}{{ "-*" if before_8 }}"
 {%- endif %}

@@ -4,15 +4,11 @@ server.host: "{{ host.address }}"
 server.port: {{ port }}
 {%- if version_at_least(version, "6.6.0") %}
 elasticsearch.hosts:
-{%- for node in search_nodes if "data" in node.node_roles | join(" ") %}
-  - "{{ search_scheme }}://{{ (node.https and node.server_name or node.address) | url_host }}:{{ node.http_port }}"
+{%- for url in search_urls %}
+  - {{ url | tojson }}
 {%- endfor %}
-{%- else %}
-{%- for node in search_nodes if "data" in node.node_roles | join(" ") %}
-{%- if loop.first %}
-elasticsearch.url: "{{ search_scheme }}://{{ (node.https and node.server_name or node.address) | url_host }}:{{ node.http_port }}"
-{%- endif %}
-{%- endfor %}
+{%- elif search_urls %}
+elasticsearch.url: {{ search_urls | first | tojson }}
 {%- endif %}
 {%- if search_trusts %}
 elasticsearch.ssl.certificateAuthorities: [{{ (conf ~ "/search-ca.pem") | tojson }}]

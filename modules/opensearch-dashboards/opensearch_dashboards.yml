@@ -3,10 +3,10 @@ server.name: "{{ instance.name }}"
 server.host: "{{ host.address }}"
 server.port: {{ port }}
 opensearch.hosts:
-{%- for node in nodes if "data" in node.node_roles | join(" ") %}
-  - "{{ "https" if node.https else "http" }}://{{ (node.https and node.server_name or node.address) | url_host }}:{{ node.http_port }}"
+{%- for node in search.preferred %}
+  - {{ node.url | tojson }}
 {%- endfor %}
-{%- if trusts %}
+{%- if search_trusts %}
 opensearch.ssl.certificateAuthorities: [{{ (conf ~ "/search-ca.pem") | tojson }}]
 {%- endif %}
 {%- if search_user %}

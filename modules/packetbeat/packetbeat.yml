@@ -11,42 +11,16 @@ packetbeat.protocols:
   ports: [{{ ports | string | split | join(", ") }}]
 {%- endfor %}
 {%- endif %}
-{%- if output == "kafka" %}
-output.kafka:
+output.{{ output }}:
   hosts:
-{%- for host in output_hosts %}
-  - {{ host | tojson }}
+{%- for address in output_addresses %}
+  - {{ address | tojson }}
 {%- endfor %}
-{%- for broker in services.kafka | default([]) if not output_hosts %}
-  - "{{ broker.address | url_host }}:{{ broker.port }}"
+{%- for name, value in output_settings | items if value is not none %}
+  {{ name }}: {{ value | tojson }}
 {%- endfor %}
-  topic: {{ topic | tojson }}
-  required_acks: {{ required_acks }}
-  version: "{{ kafka_version }}"
-setup.template.enabled: false
-{%- else %}
-output.elasticsearch:
-  hosts:
-{%- for host in output_hosts %}
-  - {{ host | tojson }}
-{%- endfor %}
-{%- for node in search_nodes if "data" in node.node_roles | join(" ") and not output_hosts %}
-  - "{{ (node.https and node.server_name or node.address) | url_host }}:{{ node.http_port }}"
-{%- endfor %}
-{%- if search_https and not output_hosts %}
-  protocol: https
-{%- endif %}
-{%- if output_trusts %}
-  ssl.certificate_authorities: ["${path.config}/search-ca.pem"]
-{%- endif %}
-{%- if search_user %}
-  username: {{ search_user | tojson }}
-{%- if search_password %}
-  password: {{ search_password | tojson }}
-{%- endif %}
-{%- endif %}
-  index: "{{ index }}-{{ version }}{{ "-%{+yyyy.MM.dd}" if before_8 }}"
-setup.template.enabled: {{ template }}
+setup.template.enabled: {{ template and output != "kafka" }}
+{%- if output != "kafka" %}
 setup.template.name: "{{ index }}-{{ version }}"
 setup.template.pattern: "{{ index }}-{{ version }}{{ "-*" if before_8 }}"
 {%- endif %}

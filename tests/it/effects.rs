@@ -42,6 +42,18 @@ pub(crate) fn hosts_of(module: &str) -> &'static str {
     }
 }
 
+/// The parameters of another module without which some of this module's would have no effect.
+fn needed_by(module: &str, other: &str) -> &'static str {
+    match other {
+        "kafka" if module.ends_with("beat") => {
+            r#"keystore "/etc/kafka.jks"; ca "golden.pem"; broker-password "other"
+            listener "encrypted" port=9094 protocol="ssl"; listener "login" port=9095 protocol="sasl-ssl""#
+        }
+        "curator" if module == "scheduler" => r#"delete-after 7; schedule "delete" every="1h""#,
+        _ => "",
+    }
+}
+
 /// The platform with every module: this one on all of its hosts, with these parameters, and each other one on a single host.
 fn platform(known: &BTreeSet<String>, module: &str, params: &str) -> Platform {
     let mut text = CLUSTER.to_owned();
@@ -55,7 +67,7 @@ fn platform(known: &BTreeSet<String>, module: &str, params: &str) -> Platform {
             "jdk" | "libevent" | "systemd" => {}
             "supervisord" if one != module || params.is_empty() => {}
             _ if one == module => _ = writeln!(text, "    {one} on=\"{hosts}\" {{ {params} }}"),
-            _ => _ = writeln!(text, "    {one} on=\"{hosts}\""),
+            _ => _ = writeln!(text, "    {one} on=\"{hosts}\" {{ {} }}", needed_by(module, one)),
         }
     }
     text.push_str("}\n");

@@ -110,6 +110,47 @@ fn clients_of_a_secured_service_verify_its_certificate_and_log_in() {
     assert_eq!(commands.filter(|word| word.contains("<secret word>")).count(), 0, "every user of a host sees these");
 }
 
+const SECURED: &str =
+    r#"certificate "golden.pem"; certificate-key "word"; ca "golden.pem"; user "ops"; password "word";"#;
+
+/// The master has no TLS of its own in the declaration, so no client may send it a password.
+#[test]
+fn a_certificate_alone_makes_every_client_use_tls() {
+    let service = format!(
+        r#"opensearch "data" on="node1" {{ {SECURED} lifecycle "fixtures/effects/policies/"; }}
+        opensearch "master" on="node2" {{ node-roles "master"; lifecycle "fixtures/effects/policies/"; }}
+        "#
+    );
+    let login = "search-user \"ops\"; search-password \"word\";";
+    let others = format!(
+        "\nopensearch-dashboards on=\"node2\" {{ {login} }}\n\
+         metricbeat on=\"node2\" {{ output-hosts \"kafka:9092\"; {login} }}"
+    );
+    let roles = clients(login).replace("delete-after 30;", "delete-after 30; schedule \"delete\" every=\"1h\";");
+    let versions = format!("{CLIENTS}; opensearch-dashboards \"2.19.4\"; metricbeat \"7.10.2\"");
+    let platform = platform(&versions, &(service + &roles + &others));
+    let own_client = r#"[{"address":"10.0.0.1","port":9200,"tls":true,"server_name":"10.0.0.1"}]"#;
+    for (role, path, uses_tls) in [
+        ("curator", "curator.yml", "use_ssl: True"),
+        ("curator", "settings.json", own_client),
+        ("elastalert", "config.yaml", "use_ssl: true"),
+        ("elastalert-server", "config/config.json", "\"es_ssl\": true"),
+        ("elastalert-server", "rules.json", own_client),
+        ("filebeat", "filebeat.yml", "output.elasticsearch.protocol: \"https\""),
+        ("heartbeat", "heartbeat.yml", "urls: [\"http://10.0.0.2:9200\"]\n  schedule:"),
+        ("metricbeat", "setup.yml", "protocol: https"),
+        ("opensearch-dashboards", "opensearch_dashboards.yml", "https://10.0.0.1:9200"),
+        ("opensearch-data", "settings.json", own_client),
+        ("opensearch-data", "lifecycle.json", own_client),
+        ("scheduler", "settings.json", own_client),
+    ] {
+        let text = file(&platform, role, path);
+        assert!(text.contains(uses_tls) && text.contains("<secret word>"), "{role}, {path}: {text}");
+        assert!(text.contains("search-ca.pem") || text.contains("a certificate"), "{role}, {path}: {text}");
+        assert!(role == "heartbeat" || !text.contains("10.0.0.2:9200"), "{role}, {path}: {text}");
+    }
+}
+
 #[test]
 fn kibana_logs_in_by_password_or_by_token() {
     let secured = r#"elasticsearch on="node1" { https #true; ca "golden.pem"; };"#;

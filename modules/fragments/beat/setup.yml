@@ -1,10 +1,10 @@
 # {{ instance.name }}: written by es_cluster, only to load the index template before each start.
 output.elasticsearch:
   hosts:
-{%- for node in search_nodes if "data" in node.node_roles | join(" ") %}
-  - "{{ (node.https and node.server_name or node.address) | url_host }}:{{ node.http_port }}"
+{%- for node in search.preferred %}
+  - {{ node.host_port | tojson }}
 {%- endfor %}
-{%- if search_https %}
+{%- if search.tls %}
   protocol: https
 {%- endif %}
 {%- if search_trusts %}

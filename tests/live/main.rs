@@ -67,6 +67,7 @@ mod search_clients;
 mod search_security;
 mod secrets;
 mod secured;
+mod secured_clients;
 mod ssh;
 mod systemd;
 mod upgrade;

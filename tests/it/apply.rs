@@ -294,7 +294,7 @@ fn a_setting_of_the_operator_survives_a_crash_anywhere() {
         cluster.set_setting(&service_name(1), &setting(), "some".into());
         let uninterrupted = cluster.fork();
         converge(&uninterrupted, &platform, &How::default()).await;
-        for at in 0..uninterrupted.operations() {
+        for at in interrupted_operations(uninterrupted.operations()) {
             let cluster = cluster.fork();
             let crash = Crash { at, when: FaultTime::Before };
             with_faults(&cluster, Faults { crash: Some(crash), ..Faults::default() });

@@ -1,6 +1,7 @@
 //! Hostile files: each ends in a clear and short report.
 
 use crate::bad::{Texts, base, folder, load, shown, stages};
+use crate::random::size;
 use es_cluster::cli::files::DiskFiles;
 use es_cluster::config::{self, Files};
 use es_cluster::diag::Sources;
@@ -55,7 +56,7 @@ fn more_nodes_than_a_cluster_has_are_refused() {
 }
 
 #[test]
-fn a_hundred_thousand_nodes_are_read() {
+fn tens_of_thousands_of_nodes_are_read() {
     let many = |lines: usize, line: fn(usize) -> String| {
         let mut text = String::new();
         for number in 0..lines {
@@ -63,16 +64,18 @@ fn a_hundred_thousand_nodes_are_read() {
         }
         text
     };
-    let hosts = many(90_000, |n| format!("    h{n} address=\"10.{}.{}.{}\"\n", n / 65_536, n / 256 % 256, n % 256));
+    // The usual sizes are just above the limits.
+    let lines = size(10_001, 90_000);
+    let hosts = many(lines, |n| format!("    h{n} address=\"10.{}.{}.{}\"\n", n / 65_536, n / 256 % 256, n % 256));
     assert!(reported(format!("{}hosts {{\n{hosts}}}\n", cluster())).contains("more than 10000 hosts"));
-    let roles = many(60_000, |n| format!("    store \"r{n}\" on=\"node[1-3]\"\n"));
+    let roles = many(size(33_334, 60_000), |n| format!("    store \"r{n}\" on=\"node[1-3]\"\n"));
     assert!(reported(format!("{}roles {{\n{roles}}}\n", cluster())).contains("more than 100000 instances"));
-    let keys = many(90_000, |n| format!("k{n} {n}\n"));
+    let keys = many(lines, |n| format!("k{n} {n}\n"));
     let text = cluster().replace("heap \"1g\"", &format!("config {{\n{keys}}}"));
     assert_eq!(reported(text), "\n", "many keys are valid");
-    let unknown = many(90_000, |n| format!("zone{n} {n}\n"));
+    let unknown = many(lines, |n| format!("zone{n} {n}\n"));
     assert!(reported(format!("{}{unknown}", cluster())).contains("is not known at the top"));
-    let same = many(90_000, |_| "    runtime \"11.0.13\"\n".to_owned());
+    let same = many(lines, |_| "    runtime \"11.0.13\"\n".to_owned());
     assert!(reported(format!("{}versions {{\n{same}}}\n", cluster())).contains("twice"));
 }
 

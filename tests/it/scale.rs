@@ -2,6 +2,7 @@
 //! time itself depends on the machine.
 
 use crate::bad::Texts;
+use crate::random::size;
 use crate::scenarios::platform_of;
 use es_cluster::check::check;
 use es_cluster::desired::Platform;
@@ -90,7 +91,7 @@ fn renders(platform: &Platform, role: &str) -> usize {
 
 #[test]
 fn work_grows_with_the_fleet_and_not_faster() {
-    let sizes = [100, 400];
+    let sizes = size([50, 200], [100, 400]);
     for rollout in ["batch 1", "batch \"10%\"", "batch \"100%\""] {
         type Case = fn(usize, &str) -> Plan;
         let cases: [(&str, Case); 3] = [

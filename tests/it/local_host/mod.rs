@@ -345,12 +345,9 @@ async fn an_unreadable_prefix_is_not_taken_for_an_empty_one() {
 }
 
 #[tokio::test]
-async fn a_service_user_owns_its_data_and_can_not_change_what_root_runs() {
+async fn as_root_a_service_user_owns_its_data_and_can_not_change_what_root_runs() {
     let mut lab = Lab::new("user");
-    if fs::metadata("/proc/self").expect("proc").uid() != 0 {
-        println!("skipped: only root runs services as another user");
-        return;
-    }
+    assert_eq!(fs::metadata("/proc/self").expect("proc").uid(), 0, "needs root; `./test` skips it for other users");
     Arc::make_mut(&mut lab.host).user = Some("nobody".to_owned());
     let secret = hidden("secret.conf", "password=1\n");
     let extra = vec![secret, rendered("app.conf", "a=1\n", 0o640), placed(&lab, "data/one/sub/id", "7\n", true)];

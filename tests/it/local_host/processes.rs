@@ -104,10 +104,7 @@ async fn a_service_outlives_its_supervisor_and_is_found_again() {
 #[tokio::test]
 async fn a_service_that_overwrites_its_environment_is_found_too() {
     let redis = "/usr/bin/redis-server";
-    if !std::path::Path::new(redis).exists() {
-        println!("skipped: no {redis} (apt-get install redis-server)");
-        return;
-    }
+    assert!(std::path::Path::new(redis).exists(), "no {redis}: fixtures/lab/prerequisites tests installs it");
     let lab = Lab::new("redis");
     let command = format!(
         "exec {redis} --port 0 --unixsocket {0}/run/r.sock --save '' --daemonize no --dir {0}/data/one",

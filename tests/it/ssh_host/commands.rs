@@ -76,7 +76,8 @@ async fn every_login_shell_understands_how_a_script_is_started() {
 #[tokio::test(flavor = "multi_thread")]
 async fn no_command_line_shows_a_script() {
     let server = Server::start();
-    let sh = "x='a secret''-word'; cat >/dev/null; cat /proc/[0-9]*/cmdline 2>/dev/null | tr '\\0' '\\n' | grep -c '[s]ecret-word\\|a.[s]ecret'";
-    let output = server.ssh().exec(&Script::with_stdin(sh, b"a secret-word".to_vec()), LIMITS).await.unwrap();
+    let sh =
+        "x='quokka''-word'; cat >/dev/null; cat /proc/[0-9]*/cmdline 2>/dev/null | tr '\\0' '\\n' | grep -c '[q]uokka'";
+    let output = server.ssh().exec(&Script::with_stdin(sh, b"quokka-word".to_vec()), LIMITS).await.unwrap();
     assert_eq!(String::from_utf8_lossy(&output.stdout), "0\n");
 }

@@ -1,6 +1,7 @@
 //! Software from the real registries, fetched twice into an empty cache: the bytes are the same, and it runs.
 
 use crate::lab::{Tier, tier};
+use crate::shared;
 use es_cluster::artifact::{Cache, Clients, LockRequest, ensure_bundle, lock};
 use es_cluster::cli::files::DiskFiles;
 use es_cluster::config::{Loaded, load};
@@ -32,6 +33,7 @@ fn locked(cache: &Cache, loaded: &Loaded, vendor: &[PathBuf], existing: Option<&
     let request =
         LockRequest { cluster: &loaded.cluster, modules: &loaded.modules, existing, vendor, clients: &clients };
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().expect("a runtime");
+    let _fetching = shared::fetching();
     let begin = Instant::now();
     let lock = runtime.block_on(lock(cache, &request, &|_| ())).unwrap_or_else(|error| panic!("{error}"));
     println!("locked {} artifacts in {:.1?}", lock.artifacts.len(), begin.elapsed());
@@ -43,8 +45,7 @@ fn software_from_the_registries_is_the_same_everywhere_and_runs() {
     let folder = tempfile::tempdir().expect("a folder");
     let vendor = [folder.path().join("install")];
     let text = if tier() == Tier::Accept {
-        let stand_ins = Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/stand-ins/build");
-        assert!(Command::new(stand_ins).arg(&vendor[0]).status().expect("stand-ins").success());
+        shared::copy_stand_ins(&vendor[0]);
         include_str!("../../cluster.kdl")
     } else {
         SMALL

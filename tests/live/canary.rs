@@ -2,6 +2,7 @@
 
 use crate::checks::Checks;
 use crate::lab::{Lab, until};
+use crate::machines::Machines;
 use std::fs;
 use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
@@ -65,12 +66,6 @@ pub fn all_answer(lab: &Lab) {
     }
 }
 
-#[test]
-#[ignore = "CI does the same over SSH"]
-fn every_failure_around_a_canary_is_handled() {
-    every_failure(Lab::new("canary", CLUSTER));
-}
-
 type Check = fn(&Lab);
 
 /// What goes wrong, and the check that makes it happen.
@@ -87,8 +82,10 @@ const CHECKS: [(&str, Check); 10] = [
     ("a process that was ended by hand", killed_process),
 ];
 
-/// Runs every check, on hosts of any kind. The history is read at the end, since it tells of the runs of all checks.
-pub fn every_failure(lab: Lab) {
+/// Runs every check, over SSH as a user with `sudo -n`. The history is read at the end, since it tells of the runs of all checks.
+#[test]
+fn every_failure_around_a_canary_is_handled() {
+    let lab = Lab::over_ssh("canary", CLUSTER, Machines::up(3, "ops", false));
     let lab = &converged(lab.with_own_cache());
     all_answer(lab);
     let mut checks = Checks::on(lab);

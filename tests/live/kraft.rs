@@ -37,6 +37,25 @@ pub fn lose_disk(lab: &Lab, host: &str, role: &str) {
     }
 }
 
+fn converged_at_3_9(name: &str) -> Lab {
+    let lab = Lab::new(name, CLUSTER);
+    lab.edit("kafka \"4.4.0\"", "kafka \"3.9.2\"");
+    lab.edit("heap \"256m\";", "heap \"256m\"; metadata \"kraft\";");
+    lab.esplan(&["lock"]).expect(0);
+    lab.esapply(&[]).expect(0);
+    lab
+}
+
+/// Ends the load, and checks what its watcher saw of an upgrade.
+fn each_restarted_once_and_alone(load: Load) {
+    let (watched, _) = load.finish();
+    let watched = &watched["services"]["kafka"];
+    assert_eq!(watched["most_down_at_once"], 1, "{watched}");
+    for (name, instance) in watched["by_instance"].as_object().expect("instances") {
+        assert_eq!(instance["restarts"], 1, "{name}: {instance}");
+    }
+}
+
 #[test]
 #[ignore = "CI changes them on this repository's own platform"]
 fn three_brokers_without_zookeeper_converge_and_change() {
@@ -52,14 +71,28 @@ fn three_brokers_without_zookeeper_converge_and_change() {
     lab.esplan(&["status"]).expect(0);
 }
 
+/// Each broker restarts once, never beside another, and every acknowledged message is there afterwards.
+#[test]
+fn brokers_go_from_3_9_to_4_under_a_writer() {
+    let lab = converged_at_3_9("kraft-upgrade");
+    let load = Load::light(&lab, 1..=3, &watched("kafka"));
+    lab.edit("kafka \"3.9.2\"", "kafka \"4.4.0\"");
+    lab.esplan(&["lock"]).expect(0);
+    lab.esapply(&[]).expect(0);
+    each_restarted_once_and_alone(load);
+    for pid in lab.pids("kafka") {
+        let words = fs::read_to_string(format!("/proc/{pid}/cmdline")).expect("it runs");
+        assert!(words.contains("/software/kafka-4.4.0-"), "{words}");
+    }
+    let raised = lab.run("esapply", &["run", "finalize", "--yes"]).expect(0);
+    assert!(raised.stdout.contains("metadata.version was upgraded"), "{}", raised.text());
+    lab.esplan(&["--detailed-exitcode"]).expect(0);
+}
+
 #[test]
 #[ignore = "six starts of each broker"]
 fn an_upgrade_can_go_back_until_it_is_finalized_and_a_lost_disk_is_filled_again() {
-    let lab = Lab::new("raised", CLUSTER);
-    lab.edit("kafka \"4.4.0\"", "kafka \"3.9.2\"");
-    lab.edit("heap \"256m\";", "heap \"256m\"; metadata \"kraft\";");
-    lab.esplan(&["lock"]).expect(0);
-    lab.esapply(&[]).expect(0);
+    let lab = converged_at_3_9("raised");
     lab.edit("kafka \"3.9.2\"", "kafka \"4.4.0\"");
     lab.esplan(&["lock"]).expect(0);
     let upgraded = lab.esapply(&[]).expect(0).text();
@@ -82,11 +115,7 @@ fn an_upgrade_can_go_back_until_it_is_finalized_and_a_lost_disk_is_filled_again(
 #[test]
 #[ignore = "ten controllers of es_cluster"]
 fn an_upgrade_survives_ten_controllers_and_loses_nothing() {
-    let mut lab = Lab::new("tenkills", CLUSTER);
-    lab.edit("kafka \"4.4.0\"", "kafka \"3.9.2\"");
-    lab.edit("heap \"256m\";", "heap \"256m\"; metadata \"kraft\";");
-    lab.esplan(&["lock"]).expect(0);
-    lab.esapply(&[]).expect(0);
+    let mut lab = converged_at_3_9("tenkills");
     let load = Load::light(&lab, 1..=3, &watched("kafka"));
     lab.edit("kafka \"3.9.2\"", "kafka \"4.4.0\"");
     lab.esplan(&["lock"]).expect(0);
@@ -94,10 +123,5 @@ fn an_upgrade_survives_ten_controllers_and_loses_nothing() {
     lab.esapply(&[]).expect(0);
     lab.run("esapply", &["run", "finalize", "--yes"]).expect(0);
     lab.esplan(&["--detailed-exitcode"]).expect(0);
-    let (watched, _) = load.finish();
-    let watched = &watched["services"]["kafka"];
-    assert_eq!(watched["most_down_at_once"], 1, "{watched}");
-    for (name, instance) in watched["by_instance"].as_object().expect("instances") {
-        assert_eq!(instance["restarts"], 1, "{name}: {instance}");
-    }
+    each_restarted_once_and_alone(load);
 }

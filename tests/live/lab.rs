@@ -2,6 +2,7 @@
 //! Dropping it ends every process it started, by its record, and removes everything.
 
 use crate::machines::Machines;
+use crate::shared;
 use std::fs;
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
@@ -72,37 +73,42 @@ pub struct Lab {
 /// A lab listens to this port on its first address, so that a test that runs beside it takes another network.
 const CLAIM_PORT: u16 = 2099;
 
-/// Takes a network that no other lab has, and whose first five addresses have no listener on the ports that labs use.
-fn claim_network() -> (String, TcpListener) {
+/// Takes a network, unless another lab has it, or one of its first five addresses has a listener on a port that labs use.
+pub fn claim(network: &str) -> Option<TcpListener> {
     const PORTS: &[u16] = &[2181, 3030, 5066, 5601, 6379, 8080, 9092, 9093, 9200, 9201, 9210, 9300, 9301, 9310, 18630];
+    let listen = |host: u8, port: u16| TcpListener::bind((format!("{network}.{host}"), port));
+    let claim = listen(1, CLAIM_PORT).ok()?;
+    (1..=5).all(|host| PORTS.iter().all(|port| listen(host, *port).is_ok())).then_some(claim)
+}
+
+/// Takes any free network.
+fn claim_network() -> (String, TcpListener) {
     // Labs take turns with the networks: clients of one that has just ended may still be sending.
     static NEXT: AtomicU32 = AtomicU32::new(0);
     for _ in 0..150 {
         let third = 100 + (std::process::id() + NEXT.fetch_add(1, Ordering::Relaxed)) % 150;
         let network = format!("127.0.{third}");
-        let listen = |host: u8, port: u16| TcpListener::bind((format!("{network}.{host}"), port));
-        let Ok(claim) = listen(1, CLAIM_PORT) else { continue };
-        if (1..=5).all(|host| PORTS.iter().all(|port| listen(host, *port).is_ok())) {
+        if let Some(claim) = claim(&network) {
             return (network, claim);
         }
     }
     panic!("no free loopback network");
 }
 
-fn shared_cache_home() -> PathBuf {
-    Path::new(env!("CARGO_TARGET_TMPDIR")).join("cache")
-}
-
 impl Lab {
     /// A new lab, whose cluster file is `text` with `{network}` and `{cluster}` filled in.
     pub fn new(name: &str, text: &str) -> Self {
-        let cluster = format!("test-{name}-{}", std::process::id());
+        let (network, claim) = claim_network();
+        Self::sandbox(format!("test-{name}-{}", std::process::id()), network, claim).begin(text)
+    }
+
+    /// A lab on sandbox hosts that has no files yet.
+    pub fn sandbox(cluster: String, network: String, claim: TcpListener) -> Self {
         // The default place of sandbox hosts. The controller has a folder of its own elsewhere.
         let hosts = Path::new("/var/tmp/es_cluster").join(&cluster);
         let controller = std::env::temp_dir().join(&cluster).join("controller");
-        let (network, claim) = claim_network();
-        let cache_home = shared_cache_home();
-        Self { controller, hosts, cache_home, network, cluster, machines: None, _claim: Some(claim) }.begin(text)
+        let cache_home = shared::path("cache");
+        Self { controller, hosts, cache_home, network, cluster, machines: None, _claim: Some(claim) }
     }
 
     /// The same on separate machines: in the file, hosts that are reached over SSH take the place of the sandbox hosts.
@@ -114,32 +120,28 @@ impl Lab {
         assert!(text.contains(cluster_node), "{text}");
         let reached = format!("{cluster_node}\n    {}\n   ", machines.ssh_node());
         let text = text.replace(" transport=\"local\"", "").replace(cluster_node, &reached);
-        let cache_home = shared_cache_home();
+        let cache_home = shared::path("cache");
         Self { controller, hosts, cache_home, network, cluster, machines: Some(machines), _claim: None }.begin(&text)
     }
 
     fn begin(self, text: &str) -> Self {
         fs::create_dir_all(&self.controller).expect("controller folder");
-        Self::prepare(&self.controller);
+        self.renew_modules();
+        shared::copy_stand_ins(&self.controller.join("install"));
         self.write(text);
         self
     }
 
-    /// Puts the modules and the vendor folder into a controller's folder.
-    fn prepare(controller: &Path) {
-        let repo = Path::new(env!("CARGO_MANIFEST_DIR"));
-        copy_modules(controller);
-        start_java_quickly(&controller.join("modules"));
-        let vendor = controller.join("install");
-        let built = Command::new(repo.join("fixtures/stand-ins/build")).arg(&vendor).stdout(Stdio::null()).status();
-        assert!(built.expect("stand-ins").success());
+    /// Gives the controller the modules of this repository, changed so that Java starts quickly.
+    pub fn renew_modules(&self) {
+        copy_modules(&self.controller);
+        start_java_quickly(&self.controller.join("modules"));
     }
 
     /// Replaces the modules by those that users have, for tests that compare with other processes: those started by hand,
     /// or with an earlier release.
     #[must_use]
     pub fn with_usual_modules(self) -> Self {
-        fs::remove_dir_all(self.controller.join("modules")).expect("modules");
         copy_modules(&self.controller);
         self
     }
@@ -206,6 +208,7 @@ impl Lab {
 
     /// Runs one of our programs to its end.
     pub fn run(&self, program: &str, args: &[&str]) -> Ran {
+        let _fetching = (args.first() == Some(&"lock")).then(shared::fetching);
         let begin = Instant::now();
         let Output { status, stdout, stderr } = self.command(program, args).output().expect("the program runs");
         let ran = Ran {
@@ -262,6 +265,7 @@ impl Lab {
 }
 
 fn copy_modules(controller: &Path) {
+    let _ = fs::remove_dir_all(controller.join("modules"));
     let modules = Path::new(env!("CARGO_MANIFEST_DIR")).join("modules");
     let copied = Command::new("cp").arg("-r").arg(modules).arg(controller).status().expect("cp");
     assert!(copied.success());
@@ -285,10 +289,16 @@ pub fn record(path: &Path, key: &str) -> Option<u32> {
     text.lines().find_map(|line| line.strip_prefix(key)?.strip_prefix('=')?.parse().ok())
 }
 
-/// Sends a signal to one process that the lab started.
+/// Sends a signal to one process that the lab started. Fails the test if the process is gone.
+#[track_caller]
 pub fn signal(pid: u32, name: &str) {
+    assert!(try_signal(pid, name), "process {pid} is gone, and did not get the signal {name}");
+}
+
+/// The same for a process that may have ended by itself. Returns whether it got the signal.
+fn try_signal(pid: u32, name: &str) -> bool {
     let sent = Command::new("kill").arg(format!("-{name}")).arg(pid.to_string()).stderr(Stdio::null()).status();
-    assert!(sent.is_ok());
+    sent.expect("kill").success()
 }
 
 /// Whether a process exists and is not a zombie.
@@ -313,15 +323,9 @@ fn children(pid: u32) -> Vec<u32> {
     listed.split_whitespace().filter_map(|child| child.parse().ok()).collect()
 }
 
-impl Drop for Lab {
-    fn drop(&mut self) {
-        if self.machines.is_some() {
-            // The machines end by themselves, with everything on them.
-            if !std::thread::panicking() {
-                let _ = self.controller.parent().map(fs::remove_dir_all);
-            }
-            return;
-        }
+impl Lab {
+    /// Kills every process on the sandbox hosts, and returns their pids.
+    pub fn kill_processes(&self) -> Vec<u32> {
         let mut pids = Vec::new();
         for host in fs::read_dir(&self.hosts).into_iter().flatten().flatten() {
             let run = host.path().join("run");
@@ -342,9 +346,24 @@ impl Drop for Lab {
         pids.retain(ours);
         // The workers of nginx outlive a master that is killed.
         let workers: Vec<u32> = pids.iter().flat_map(|pid| children(*pid)).collect();
-        for pid in pids.iter().chain(&workers) {
-            signal(*pid, "KILL");
+        pids.extend(workers);
+        for pid in &pids {
+            try_signal(*pid, "KILL");
         }
+        pids
+    }
+}
+
+impl Drop for Lab {
+    fn drop(&mut self) {
+        if self.machines.is_some() {
+            // The machines end by themselves, with everything on them.
+            if !std::thread::panicking() {
+                let _ = self.controller.parent().map(fs::remove_dir_all);
+            }
+            return;
+        }
+        self.kill_processes();
         if std::thread::panicking() {
             // The hosts of a failed test stay for inspection. The next run of the test removes them.
             println!("left for inspection: {}", self.hosts.display());

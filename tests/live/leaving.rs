@@ -7,6 +7,7 @@ use crate::load::{Load, Watched};
 use crate::look;
 use crate::masters;
 use crate::reference::{few_shards, lines_are_found, nothing_to_do, older};
+use crate::saved::{resume, save};
 use std::path::{Path, PathBuf};
 
 /// The edits that add a host.
@@ -71,25 +72,39 @@ fn partitions(data: &Path) -> Vec<String> {
     names.filter(|name| !name.ends_with("-delete")).collect()
 }
 
+/// Makes a change under load. No shard or partition is without a copy, at most one host is away, and there are four masters at
+/// some time, of which half could never elect one.
+fn under_load(lab: &Lab, change: impl FnOnce()) {
+    let load = Load::light(lab, 1..=5, STAYS);
+    let copies = load.copies();
+    let masters = masters::watch(lab);
+    change();
+    masters.end().never_two_halves(4);
+    copies.finish();
+    let (watched, _) = load.finish();
+    let away = |service: &str| watched["services"][service]["most_hosts_away_at_once"].as_u64().expect("a number");
+    assert_eq!(away("zookeeper"), 1, "each member restarts for the new list: {watched}");
+    assert!(away("kafka") <= 1 && away("elasticsearch") <= 1, "{watched}");
+}
+
 #[test]
 #[ignore = "the whole platform takes minutes: `./test accept`"]
-fn hosts_can_be_added_and_removed_under_load() {
+fn leg_1_a_host_is_added_under_load() {
     let lab = crate::reference::lab("leaving", &older());
     lab.esplan(&["lock"]).expect(0);
     lab.esapply(&[]).expect(0);
     few_shards(&lab);
-    let load = Load::light(&lab, 1..=5, STAYS);
-    let copies = load.copies();
-    let masters = masters::watch(&lab);
+    under_load(&lab, || joins(&lab, &Places::older().with(5)));
+    save(&lab, "leaving-leg-1");
+}
+
+#[test]
+#[ignore = "the whole platform takes minutes: `./test accept`"]
+fn leg_2_another_host_is_removed_under_load() {
+    let lab = resume("leaving-leg-1", leg_1_a_host_is_added_under_load);
     let (wider, narrower) = (Places::older().with(5), Places::older().with(5).without(3));
-    joins(&lab, &wider);
-    leaves(&lab, &wider);
-    masters.end().never_two_halves(4);
-    copies.finish();
-    let (watched, _) = load.finish();
-    for service in ["zookeeper", "kafka", "elasticsearch"] {
-        assert_eq!(watched["services"][service]["most_hosts_away_at_once"], 1, "{service}: {watched}");
-    }
+    nothing_to_do(&lab, &wider);
+    under_load(&lab, || leaves(&lab, &wider));
     holds_nothing(&lab, &wider);
     clients::every_service(&lab, &narrower);
     clients::every_beat(&lab, &narrower);

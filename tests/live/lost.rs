@@ -6,9 +6,23 @@ use crate::lab::{Lab, alive, kill_moments, signal, until};
 use std::fs;
 use std::time::Duration;
 
+/// A second run reports which run holds the lock. After `kill -9` of the first run the lock is free.
 #[test]
-fn a_run_that_dies_during_its_canary_is_finished_by_the_next() {
-    the_next_run_finishes(platform("lost"));
+fn the_lock_of_a_run_refuses_a_second_one_and_ends_with_it() {
+    let lab = platform("two-runs");
+    lab.edit("soak=\"1s\"", "soak=\"10m\"");
+    set_databases(&lab, 17);
+    let mut first = lab.command("esapply", &["--yes", "--quiet"]).spawn().expect("esapply");
+    until("the soak", Duration::from_mins(1), || journals(&lab, first.id()).contains("\"action\":\"soak\""));
+    lab.edit("soak=\"10m\"", "soak=\"1s\"");
+    let second = lab.esapply(&[]);
+    first.kill().expect("kill -9");
+    first.wait().expect("gone");
+    let second = second.expect(6);
+    assert!(second.text().contains(&first.id().to_string()), "names the holder:\n{}", second.text());
+    lab.esapply(&[]).expect(0);
+    all_answer(&lab);
+    lab.esplan(&["--detailed-exitcode"]).expect(0);
 }
 
 /// A safety rule that keeps a server from being stopped while it has the key `busy`.
@@ -40,7 +54,7 @@ fn an_instance_that_ends_after_it_was_observed_is_started_by_a_new_plan() {
     lab.esplan(&["--detailed-exitcode"]).expect(0);
 }
 
-/// The same on hosts of any kind.
+/// Kills controllers in a soak and in a rollback, on a converged platform.
 pub fn the_next_run_finishes(mut lab: Lab) {
     dies_in_the_soak(&mut lab);
     for (round, moment) in kill_moments(&["hold", "roll back: stop", "roll back: switch", "roll back: start"]) {

@@ -1,5 +1,5 @@
-//! The main cases on real software, one after the other: bootstrap, nothing to do, one setting, drift, a failed canary, two
-//! runs at once. One lab serves several cases, since starting it takes most of the time.
+//! The main cases on real software, one after the other: bootstrap, nothing to do, one setting, drift, a failed canary.
+//! One lab serves several cases, since starting it takes most of the time.
 
 use crate::checks::Checks;
 use crate::lab::{Lab, alive, signal, until};
@@ -81,11 +81,7 @@ fn start_order(lab: &Lab) -> Vec<String> {
 
 #[test]
 fn the_platform_from_nothing_and_then_every_day() {
-    every_day(&Lab::new("platform", &demo()));
-}
-
-/// The same on hosts of any kind.
-pub fn every_day(lab: &Lab) {
+    let lab = &Lab::new("platform", &demo());
     lab.esplan(&["validate"]).expect(0);
     lab.esplan(&["lock"]).expect(0);
 
@@ -109,7 +105,6 @@ pub fn every_day(lab: &Lab) {
     checks.run("one setting of two services", one_setting);
     checks.run("changes by hand", drift);
     checks.run("a canary that fails", bad_canary);
-    checks.run("two runs at once", two_at_once);
     checks.finish();
 }
 
@@ -217,22 +212,5 @@ fn bad_canary(lab: &Lab) {
     lab.edit("; no.such.setting 1", "");
     // The canary is held at the generation to which it was rolled back, and the file declares that generation again.
     lab.esapply(&[]).expect(0);
-    lab.esplan(&["--detailed-exitcode"]).expect(0);
-}
-
-/// A second run reports which run holds the lock. After `kill -9` of the first run the lock is free.
-fn two_at_once(lab: &Lab) {
-    lab.edit("num-partitions 4", "num-partitions 5");
-    let mut first = lab.command("esapply", &["--yes"]).spawn().expect("esapply");
-    let history = lab.prefix("node1").join("run/lock.owner");
-    until("the first run to hold the lock", Duration::from_secs(30), || {
-        fs::read_to_string(&history).is_ok_and(|text| text.contains(&first.id().to_string()))
-    });
-    let second = lab.esapply(&[]).expect(6);
-    assert!(second.text().contains(&first.id().to_string()), "names the holder:\n{}", second.text());
-    first.kill().expect("kill -9");
-    first.wait().expect("gone");
-    lab.esapply(&[]).expect(0);
-    assert_healthy(lab);
     lab.esplan(&["--detailed-exitcode"]).expect(0);
 }

@@ -53,7 +53,11 @@ pub(crate) fn step(lab: &Lab, edits: Edits) {
     }
     // The next writer makes its own index, with the version that runs then.
     http("DELETE", &lab.address(1), 9200, "/accept-writer", None).expect("an answer");
-    // Dozens of services that have just started share this machine, and some answer late. Nothing else may be left to do.
+    until_nothing_is_left(lab);
+}
+
+/// Dozens of services that have just started share this machine, and some answer late. Nothing else may be left to do.
+pub(crate) fn until_nothing_is_left(lab: &Lab) {
     until("nothing is left to do", Duration::from_mins(5), || {
         let ran = lab.esplan(&["--detailed-exitcode"]);
         let is_clean = ran.code == 0;

@@ -1,10 +1,11 @@
 //! The last three steps from the older reference platform to current versions, under a writer: from ZooKeeper to Kafka's
-//! controllers, and from Elasticsearch 6.8 to OpenSearch 2.
+//! controllers, and from Elasticsearch 6.8 to OpenSearch 2. Each step starts from the data that the one before has saved.
 
 use crate::look::json;
 use crate::reference::lines_are_found;
 use crate::reindex::provide_reindex;
-use crate::renewal::{Edits, FIRST, edit, platform, step};
+use crate::renewal::{Edits, FIRST, edit, platform, step, until_nothing_is_left};
+use crate::saved::{resume, save};
 
 /// Controllers copy the metadata of the topics from ZooKeeper.
 const SECOND: Edits = &[
@@ -49,17 +50,32 @@ const FOURTH: Edits = &[
 ];
 
 #[test]
-#[ignore = "accept: three upgrades of a whole platform"]
-fn the_platform_gets_current_versions() {
+#[ignore = "accept: an upgrade of a whole platform"]
+fn leg_1_controllers_copy_the_metadata() {
     let lab = platform("renewal-to-current");
     provide_reindex(&lab, "opensearch", "1.3.14");
     edit(&lab, FIRST);
     lab.esplan(&["lock"]).expect(0);
     lab.esapply(&[]).expect(0);
-
     step(&lab, SECOND);
+    save(&lab, "renewal-leg-1");
+}
+
+#[test]
+#[ignore = "accept: an upgrade of a whole platform"]
+fn leg_2_opensearch_replaces_elasticsearch() {
+    let lab = resume("renewal-leg-1", leg_1_controllers_copy_the_metadata);
+    until_nothing_is_left(&lab);
     step(&lab, THIRD);
     lab.run("esapply", &["run", "reindex", "--yes"]).expect(0);
+    save(&lab, "renewal-leg-2");
+}
+
+#[test]
+#[ignore = "accept: an upgrade of a whole platform"]
+fn leg_3_the_platform_gets_current_versions() {
+    let lab = resume("renewal-leg-2", leg_2_opensearch_replaces_elasticsearch);
+    until_nothing_is_left(&lab);
     step(&lab, FOURTH);
     lab.run("esapply", &["run", "finalize", "--yes"]).expect(0);
 

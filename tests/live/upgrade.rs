@@ -61,13 +61,7 @@ fn settings(lab: &Lab) -> serde_json::Value {
     look::json(&lab.address(1), 9200, "/_cluster/settings?flat_settings=true")
 }
 
-#[test]
-#[ignore = "seven minutes"]
-fn an_upgrade_under_load() {
-    upgraded_under_load(&Lab::new("upgrade", CLUSTER));
-}
-
-/// The same on hosts of any kind.
+/// The upgrade under load. `ssh` runs it.
 pub fn upgraded_under_load(lab: &Lab) {
     let valid = lab.esplan(&["validate"]).expect(0);
     assert!(
@@ -153,11 +147,7 @@ const KILLS: &[&str] = &[
 #[test]
 #[ignore = "minutes; CI kills controllers while a canary is on trial, and simulated ones in all parts of a run"]
 fn a_controller_that_dies_again_and_again() {
-    dies_again_and_again(Lab::new("crash", CLUSTER));
-}
-
-/// The same on hosts of any kind.
-pub fn dies_again_and_again(mut lab: Lab) {
+    let mut lab = Lab::new("crash", CLUSTER);
     lab.esplan(&["lock"]).expect(0);
     lab.esapply(&[]).expect(0);
     // An operator has set this on purpose.

@@ -2,7 +2,7 @@
 //! if the controller is killed on the way.
 
 use crate::canary::redis;
-use crate::lab::{Lab, until};
+use crate::lab::{Lab, kill_moments, until};
 use crate::load::{Load, Watched};
 use crate::look;
 use crate::lost::killed_at;
@@ -53,8 +53,9 @@ fn a_cache_gets_to_another_disk_and_a_killed_controller_loses_nothing() {
     lab.esapply(&[]).expect(0);
     lab.esplan(&["--detailed-exitcode"]).expect(0);
     let mut at = ["first", "second"];
-    for (round, moment) in ["stop", "switch", "start", "await ready", "await healthy", "soak"].into_iter().enumerate() {
-        let number = round.to_string();
+    let mut number = String::new();
+    for (round, moment) in kill_moments(&["stop", "switch", "start", "await ready", "await healthy", "soak"]) {
+        number = round.to_string();
         let write = |host: u8| redis(&lab, host, &format!("SET round {number}")).is_ok_and(|said| said.contains("+OK"));
         assert!((1..=3).all(write));
         lab.edit(&format!("/{}/", at[0]), &format!("/{}/", at[1]));
@@ -76,7 +77,7 @@ fn a_cache_gets_to_another_disk_and_a_killed_controller_loses_nothing() {
     assert!(fs::read_dir(&older).expect("an earlier copy").count() > 1);
     lab.esapply(&["--purge", "redis@node1"]).expect(0);
     assert_eq!(fs::read_dir(&older).map_or(0, Iterator::count), 0, "{}", older.display());
-    assert!(redis(&lab, 1, "GET round").expect("an answer").contains("\r\n5\r\n"));
+    assert!(redis(&lab, 1, "GET round").expect("an answer").contains(&format!("\r\n{number}\r\n")));
 }
 
 /// The platform with its folders on these disks.

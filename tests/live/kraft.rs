@@ -57,7 +57,7 @@ fn each_restarted_once_and_alone(load: Load) {
 }
 
 #[test]
-#[ignore = "CI changes them on this repository's own platform"]
+#[ignore = "CI restarts brokers in an upgrade"]
 fn three_brokers_without_zookeeper_converge_and_change() {
     let lab = Lab::new("kraft", CLUSTER);
     lab.esplan(&["lock"]).expect(0);

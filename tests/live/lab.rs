@@ -296,7 +296,7 @@ pub fn signal(pid: u32, name: &str) {
 }
 
 /// The same for a process that may have ended by itself. Returns whether it got the signal.
-fn try_signal(pid: u32, name: &str) -> bool {
+pub fn try_signal(pid: u32, name: &str) -> bool {
     let sent = Command::new("kill").arg(format!("-{name}")).arg(pid.to_string()).stderr(Stdio::null()).status();
     sent.expect("kill").success()
 }

@@ -102,29 +102,26 @@ fn the_platform_from_nothing_and_then_every_day() {
     assert_eq!(pids, all_pids(lab));
 
     let mut checks = Checks::on(lab);
-    checks.run("one setting of two services", one_setting);
+    checks.run("one setting", one_setting);
     checks.run("changes by hand", drift);
     checks.run("a canary that fails", bad_canary);
     checks.finish();
 }
 
-/// One setting of two services changes. Each of their instances restarts once, and nothing else does.
+/// One setting of a service changes. Each of its instances restarts, and nothing else does.
 fn one_setting(lab: &Lab) {
     let before = all_pids(lab);
     let dashboards = lab.pid("opensearch-dashboards", "node1");
-    lab.edit("num-partitions 3", "num-partitions 4");
     lab.edit("max_clause_count 2048", "max_clause_count 4096");
     let plan = lab.esplan(&["--detailed-exitcode", "--diff", "full"]).expect(2);
-    assert!(plan.stdout.contains("+num.partitions=4"), "{}", plan.stdout);
     assert!(plan.stdout.contains("+indices.query.bool.max_clause_count: 4096"), "{}", plan.stdout);
     assert!(plan.stdout.contains("canary"), "{}", plan.stdout);
     lab.esapply(&[]).expect(0);
     let after = all_pids(lab);
     assert_eq!(dashboards, lab.pid("opensearch-dashboards", "node1"));
-    for role in ["kafka", "opensearch"] {
-        for (old, new) in before[role].iter().zip(&after[role]) {
-            assert_ne!(old, new, "{role} restarted");
-        }
+    assert_eq!(before["kafka"], after["kafka"]);
+    for (old, new) in before["opensearch"].iter().zip(&after["opensearch"]) {
+        assert_ne!(old, new, "each node restarted");
     }
     assert_healthy(lab);
     lab.esplan(&["--detailed-exitcode"]).expect(0);

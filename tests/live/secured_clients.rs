@@ -2,7 +2,7 @@
 
 use crate::alerts::rule;
 use crate::elasticsearch::{HASH, PASSWORD, SECRETS};
-use crate::lab::{Lab, alive, signal, until};
+use crate::lab::{Lab, alive, signal, try_signal, until};
 use crate::look;
 use crate::reindex::provide_reindex;
 use crate::secured::{ca, certify};
@@ -111,7 +111,8 @@ fn lose(lab: &Lab, host: &str) {
     let supervisor = fs::read_to_string(lab.prefix(host).join("run/supervisord.pid")).expect("its supervisor");
     let pids = [supervisor.trim().parse().expect("a pid"), lab.pid("scheduler", host), lab.pid("opensearch", host)];
     for pid in pids {
-        signal(pid, "KILL");
+        // The kernel hangs up on a stopped child when its parent ends, so the scheduler may be gone already.
+        try_signal(pid, "KILL");
     }
     until("the end of the host", PATIENCE, || !pids.into_iter().any(alive));
 }

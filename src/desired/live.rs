@@ -3,7 +3,7 @@
 
 use super::context::{by_default, is_live, snake};
 use super::{About, Instance};
-use crate::expr::Context;
+use crate::expr::{Context, ExprError};
 use crate::model::{FileContent, LiveSetting, Module, Name, ParamType, Template, Value};
 use crate::settings;
 use serde_json::{Value as Json, json};
@@ -11,17 +11,18 @@ use std::collections::BTreeSet;
 
 impl Instance {
     /// What a setting of the service should be. `None` if the service can't change it while it runs.
-    pub fn live_value(&self, live: &LiveSetting) -> Option<Json> {
+    pub fn live_value(&self, live: &LiveSetting) -> Result<Option<Json>, ExprError> {
         live_value(live, &self.context)
     }
 
-    /// What it should have been for an earlier generation.
+    /// What it should have been for an earlier generation. `None` also if that can't be evaluated: an earlier module may
+    /// not have had the parameters.
     pub fn earlier_live_value(&self, live: &LiveSetting, earlier: &About) -> Option<Json> {
         // The version stays the declared one, because settings are read and written for that: another version may have the
         // same value in another setting. `about.json` leaves out parameters without a value.
         let params = self.module.params.keys().map(|name| snake(name.as_str()));
         let values = params.map(|name| (name.clone(), earlier.names.get(&name).cloned().unwrap_or(Json::Null)));
-        live_value(live, &self.context.with(&Json::Object(values.collect())))
+        live_value(live, &self.context.with(&Json::Object(values.collect()))).ok()?
     }
 
     /// The names of these settings in a file: those that differ when the file is rendered with other values than the
@@ -53,8 +54,9 @@ impl Instance {
     }
 }
 
-fn live_value(live: &LiveSetting, context: &Context) -> Option<Json> {
-    is_live(live, context).then(|| context.eval(&live.value.0).ok()).flatten()
+fn live_value(live: &LiveSetting, context: &Context) -> Result<Option<Json>, ExprError> {
+    let applies = live.when.as_ref().map_or(Ok(true), |when| context.eval_bool(&when.0))?;
+    applies.then(|| context.eval(&live.value.0)).transpose()
 }
 
 fn other_than_default(module: &Module, name: &Name) -> Option<Json> {

@@ -50,7 +50,8 @@ fn wanted(inventory: &Inventory, one: &Instance, rule: &LiveSetting) -> Option<V
     let current = seen.and_then(|seen| seen.current);
     let now = value_in(one, rule, current, seen);
     let should = match hold(inventory, one) {
-        None => one.live_value(rule),
+        // The planner refuses a rule that fails; see `failed_setting_rules`.
+        None => one.live_value(rule).ok()?,
         Some(hold) if hold.what == HoldKind::Stopped => None,
         Some(hold) => value_in(one, rule, hold.to, seen),
     }?;
@@ -67,7 +68,7 @@ fn value_in(
 ) -> Option<Value> {
     let generation = generation?;
     if generation == one.content_generation {
-        return one.live_value(rule);
+        return one.live_value(rule).ok()?;
     }
     let seen = seen?;
     let previous = || Some(seen.previous.as_ref().filter(|previous| previous.generation == generation)?.about.as_ref());

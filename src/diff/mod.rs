@@ -11,6 +11,7 @@ mod tests;
 mod text;
 mod upgrade_rounds;
 
+pub(crate) use settled::failed_setting_rules;
 pub(crate) use upgrade_rounds::recorded_phase;
 pub use upgrade_rounds::{Round, Rounds, rounds};
 

@@ -2,8 +2,9 @@
 
 use super::{Change, live};
 use crate::desired::{DesiredService, Instance, Platform};
+use crate::expr::ExprError;
 use crate::inventory::Inventory;
-use crate::model::Repair;
+use crate::model::{Name, Repair, Settled};
 use serde_json::{Value, json};
 
 /// Compares one service with what it answered.
@@ -15,6 +16,45 @@ pub(super) fn compare(platform: &Platform, service: &DesiredService, inventory: 
         changes.push(Change::NotHealthy { service: service.name.clone(), says: verdict.says.clone() });
     }
     for rule in &service.module.settled {
+        let Some(value) = SettledValue::of(service, rule, inventory, changes) else { continue };
+        let observed = value.into_json();
+        // A value on which the rule fails is not overwritten; see `failed_setting_rules`.
+        if let Ok(Some(repair)) = repair(platform, service, rule, &observed) {
+            let (service, setting) = (service.name.clone(), rule.setting.clone());
+            changes.push(Change::Setting { service, instance: None, setting, observed, repair });
+        }
+    }
+}
+
+/// The rules of `settled` and `live` that can't be evaluated, by setting. `changes` lack whatever differs in these.
+pub(crate) fn failed_setting_rules<'a>(
+    platform: &Platform,
+    service: &'a DesiredService,
+    inventory: &Inventory,
+    changes: &[Change],
+) -> Vec<(&'a Name, ExprError)> {
+    let settled = service.module.settled.iter().filter_map(|rule| {
+        let SettledValue::Known(value) = SettledValue::of(service, rule, inventory, changes)? else { return None };
+        Some((&rule.setting, repair(platform, service, rule, &value).err()?))
+    });
+    let live = service.module.live.iter().filter_map(|rule| {
+        let mut members = service.instances.iter().filter_map(|id| platform.declared.get(id));
+        Some((&rule.setting, members.find_map(|member| member.live_value(rule).err())?))
+    });
+    settled.chain(live).collect()
+}
+
+/// The value that a rule of `settled` judges.
+enum SettledValue {
+    /// The service has it, or gets it back from an undo record.
+    Known(Value),
+    /// The service is down, and needs the setting when it starts.
+    BeforeStart,
+}
+
+impl SettledValue {
+    /// `None` when the service has given no value.
+    fn of(service: &DesiredService, rule: &Settled, inventory: &Inventory, changes: &[Change]) -> Option<Self> {
         // An undo record says which value will be restored; the last record of a setting is restored last.
         let undone = changes.iter().rev().find_map(|change| match change {
             Change::UndoLeft { service: of, setting, value, .. } if *of == service.name && *setting == rule.setting => {
@@ -22,31 +62,36 @@ pub(super) fn compare(platform: &Platform, service: &DesiredService, inventory: 
             }
             _ => None,
         });
-        let answered = observed.and_then(|observed| observed.settings.get(&rule.setting));
+        let observed = inventory.services.get(&service.name);
+        let answered = observed.and_then(|observed| observed.settings.get(&rule.setting)?.as_ref().ok());
         let is_down = observed.is_none_or(|observed| observed.ready.is_empty());
-        let before_start = (rule.at_start && is_down).then_some(&Value::Null);
-        let value = undone.or(answered.and_then(|value| value.as_ref().ok())).or(before_start);
-        let Some(value) = value.cloned() else { continue };
-        let read = service.module.settings.get(&rule.setting).map(|setting| &setting.read.probe);
-        let is_asked = |member: &&Instance| read.is_none_or(|probe| member.is_probed_by(probe));
-        let member = service.instances.iter().filter_map(|id| platform.declared.get(id)).find(is_asked);
-        let Some(context) = member.map(|member| member.context.with(&json!({ "value": value }))) else { continue };
-        // A value on which the expression fails is not overwritten.
-        if context.eval_bool(&rule.expect.0).unwrap_or(true) {
-            continue;
+        undone.or(answered).cloned().map(Self::Known).or((rule.at_start && is_down).then_some(Self::BeforeStart))
+    }
+
+    fn into_json(self) -> Value {
+        match self {
+            Self::Known(value) => value,
+            Self::BeforeStart => Value::Null,
         }
-        let repair = match &rule.repair {
-            Repair::To(value) => Some(value.clone()),
-            Repair::Worked(value) => context.eval(&value.0).ok(),
-        };
-        if let Some(repair) = repair {
-            changes.push(Change::Setting {
-                service: service.name.clone(),
-                instance: None,
-                setting: rule.setting.clone(),
-                observed: value,
-                repair,
-            });
-        }
+    }
+}
+
+/// The value to set; `None` when the rule accepts this one.
+fn repair(
+    platform: &Platform,
+    service: &DesiredService,
+    rule: &Settled,
+    value: &Value,
+) -> Result<Option<Value>, ExprError> {
+    let read = service.module.settings.get(&rule.setting).map(|setting| &setting.read.probe);
+    let is_asked = |member: &&Instance| read.is_none_or(|probe| member.is_probed_by(probe));
+    let member = service.instances.iter().filter_map(|id| platform.declared.get(id)).find(is_asked);
+    let Some(context) = member.map(|member| member.context.with(&json!({ "value": value }))) else { return Ok(None) };
+    if context.eval_bool(&rule.expect.0)? {
+        return Ok(None);
+    }
+    match &rule.repair {
+        Repair::To(value) => Ok(Some(value.clone())),
+        Repair::Worked(value) => context.eval(&value.0).map(Some),
     }
 }

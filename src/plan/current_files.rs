@@ -47,7 +47,7 @@ impl CurrentFiles {
 
     /// The way out, if a rule has failed because it takes something that is not known.
     pub(super) fn help_for(&self, error: &ExprError) -> Option<&'static str> {
-        self.unknown.0.iter().find(|(message, _)| error.message == *message).map(|(_, help)| *help)
+        self.unknown.0.iter().find(|(message, _)| error.message.contains(message)).map(|(_, help)| *help)
     }
 }
 

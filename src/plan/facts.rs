@@ -3,6 +3,7 @@
 use super::current_files::CurrentFiles;
 use super::{PlanInput, Reason, Refusal};
 use crate::desired::Instance;
+use crate::expr::ExprError;
 use crate::inventory::{InstanceObservation, ProcessObservation, Running, ServiceObservation, version_of};
 use crate::model::{Digest, Expr, InstanceId, Version};
 use serde_json::json;
@@ -186,14 +187,14 @@ impl Facts<'_> {
 
     /// Whether its start counts as the first one, because its version changes. An interrupted run may have switched the
     /// version already.
-    pub(super) fn begins_anew(&self) -> bool {
+    pub(super) fn begins_anew(&self) -> Result<bool, ExprError> {
         let process = self.declared.module.process.as_ref();
-        let Some(rule) = process.and_then(|process| process.first_start_upgrade.as_ref()) else { return false };
+        let Some(rule) = process.and_then(|process| process.first_start_upgrade.as_ref()) else { return Ok(false) };
         let before = self.upgrade.as_ref().map(|(from, _)| from.clone());
         let before = before.or_else(|| self.previous_version().filter(|_| self.on_trial()));
-        before.is_some_and(|from| {
+        before.map_or(Ok(false), |from| {
             let names = json!({ "from": from.as_str(), "to": self.declared.version.as_str() });
-            self.declared.context.with(&names).eval_bool(&rule.0).unwrap_or(false)
+            self.declared.context.with(&names).eval_bool(&rule.0)
         })
     }
 

@@ -7,7 +7,8 @@
 use super::sequence::StepDraft;
 use super::{PlanInput, Reason, StepKind, removed};
 use crate::desired::{DesiredService, Instance};
-use crate::model::{InstanceId, Name};
+use crate::expr::ExprError;
+use crate::model::{InstanceId, Name, Settled};
 use serde_json::json;
 use std::collections::BTreeSet;
 
@@ -40,16 +41,24 @@ fn value_for(input: &PlanInput<'_>, service: &DesiredService, up: &BTreeSet<Inst
     majority_of(all_voters(input, service)).min(voters_in(input, up)).max(1)
 }
 
+/// Whether a setting is a majority at the declared version. A version that accepts 0 does not use the setting.
+fn is_in_use(input: &PlanInput<'_>, service: &DesiredService, rule: &Settled) -> Result<bool, ExprError> {
+    let declared = service.instances.iter().find_map(|id| input.platform.declared.get(id));
+    let Some(instance) = declared.filter(|_| rule.majority) else { return Ok(false) };
+    instance.context.with(&json!({ "value": 0 })).eval_bool(&rule.expect.0).map(|accepts_zero| !accepts_zero)
+}
+
+/// The settings of which it can't be evaluated whether they are a majority.
+pub(super) fn failed_rules<'a>(input: &PlanInput<'_>, service: &'a DesiredService) -> Vec<(&'a Name, ExprError)> {
+    let failed = |rule: &'a Settled| Some((&rule.setting, is_in_use(input, service, rule).err()?));
+    service.module.settled.iter().filter_map(failed).collect()
+}
+
 /// The settings that are a majority at the declared version, with their observed values.
 fn observed_settings<'a>(input: &PlanInput<'_>, service: &'a DesiredService) -> Vec<(&'a Name, i64)> {
     let answers = input.inventory.services.get(&service.name);
-    let declared = service.instances.iter().find_map(|id| input.platform.declared.get(id));
-    let rules = service.module.settled.iter().filter(|rule| {
-        // A version that accepts 0 does not use the setting.
-        let accepts_zero = declared
-            .map(|instance| instance.context.with(&json!({ "value": 0 })).eval_bool(&rule.expect.0).unwrap_or(true));
-        rule.majority && accepts_zero == Some(false)
-    });
+    // `failed_rules` has the rules that fail.
+    let rules = service.module.settled.iter().filter(|rule| is_in_use(input, service, rule) == Ok(true));
     let value = |setting: &Name| answers?.settings.get(setting)?.as_ref().ok()?.as_i64();
     rules.filter_map(|rule| Some((&rule.setting, value(&rule.setting)?))).collect()
 }

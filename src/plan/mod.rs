@@ -17,6 +17,7 @@ mod descriptions;
 mod destroy;
 mod disks;
 mod facts;
+mod failed_rules;
 mod fingerprint;
 mod hold_command;
 mod host_requirements;

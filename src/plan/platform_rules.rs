@@ -4,8 +4,8 @@
 use super::known::Known;
 use super::safety::Safety;
 use super::{
-    PlanInput, Refusal, Request, adoptions, data, descriptions, disks, host_rules, membership, removal, request_rules,
-    singleton, unfinished_destroy, versions,
+    PlanInput, Refusal, Request, adoptions, data, descriptions, disks, failed_rules, host_rules, membership, removal,
+    request_rules, singleton, unfinished_destroy, versions,
 };
 use crate::inventory::Observation;
 use crate::model::{HostName, ServiceName};
@@ -20,6 +20,7 @@ pub(super) fn judge(known: &Known<'_>, safety: &mut Safety) {
     disks::judge(known, safety);
     adoptions::judge(known, safety);
     versions::judge(known, safety);
+    failed_rules::judge(known, safety);
     host_rules::judge(&known.input, safety);
     membership::judge(known, safety);
     removal::judge(known, safety);

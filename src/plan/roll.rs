@@ -131,7 +131,8 @@ pub(super) fn stop_process(instance: &Instance, running: Option<&Running>) -> Ac
 
 fn start(facts: &Facts<'_>, manner: RollOptions, actions: &mut Vec<Action>) {
     switch(facts, actions);
-    let manner = RollOptions { first: manner.first || facts.begins_anew(), ..manner };
+    // A rule that fails has refused the plan. Waived, it gives an ordinary start.
+    let manner = RollOptions { first: manner.first || facts.begins_anew() == Ok(true), ..manner };
     start_process(&facts.declared.module, manner, actions);
 }
 

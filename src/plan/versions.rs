@@ -4,7 +4,7 @@ use super::current_files::CurrentFiles;
 use super::facts::{Facts, is_one_way};
 use super::known::Known;
 use super::safety::Safety;
-use super::{Refusal, removed};
+use super::{Refusal, failed_rules, removed};
 use crate::desired::{About, Instance};
 use crate::diff::recorded_phase;
 use crate::expr::{Context, ExprError};
@@ -140,9 +140,8 @@ impl JudgedChange<'_> {
     }
 
     fn not_evaluated(&self, rule: Name, error: &ExprError) -> Objection {
-        let help =
-            self.files.help_for(error).map_or_else(|| help_for_broken_rule(&self.instance.module), str::to_owned);
-        Objection { why: format!("the rule {rule} can't be evaluated: {error}"), rule, help }
+        let help = self.files.help_for(error).map_or_else(|| failed_rules::help(&self.instance.module), str::to_owned);
+        Objection { why: failed_rules::message(&rule, error), rule, help }
     }
 
     fn context(&self) -> Context {
@@ -157,11 +156,6 @@ impl JudgedChange<'_> {
         });
         self.instance.context.with(&names).and(&self.files.names)
     }
-}
-
-/// The way out when an expression of a module fails.
-pub(super) fn help_for_broken_rule(module: &Module) -> String {
-    format!("correct the rule in the module `{}`, or waive it if the change is safe", module.name.value)
 }
 
 fn help(module: &Module, step: &UpgradeStep, to: &Version) -> String {

@@ -56,6 +56,6 @@ fn kafka_takes_the_same_values_while_it_runs_for_a_generation_of_another_version
     let about = About::parse(&earlier.about()).expect("a description");
     let (same, other) = (kafka("4.4.0", "retention \"2d\""), kafka("4.4.0", "retention \"5d\""));
     for rule in &same.module.live {
-        assert_eq!(other.earlier_live_value(rule, &about), same.live_value(rule), "{}", rule.setting);
+        assert_eq!(Ok(other.earlier_live_value(rule, &about)), same.live_value(rule), "{}", rule.setting);
     }
 }

@@ -29,6 +29,7 @@ mod effects;
 mod elasticsearch;
 mod explain;
 mod external;
+mod failed_rules;
 mod formats;
 mod gate;
 mod gates;

@@ -7,7 +7,7 @@ use super::subject::EventSubject;
 use crate::desired::Instance;
 use crate::host::{FailureKind, ProcessState};
 use crate::inventory::printable;
-use crate::plan::StepId;
+use crate::plan::{ActionKind, StepId};
 use std::time::Duration;
 
 /// How many lines of each log are shown.
@@ -22,7 +22,7 @@ impl Run<'_> {
         &self,
         step: &StepId,
         subject: &EventSubject,
-        action: Option<&str>,
+        action: Option<ActionKind>,
         instance: Option<&Instance>,
         trouble: &StepError,
     ) -> FailureReport {
@@ -40,7 +40,7 @@ impl Run<'_> {
         FailureReport {
             step: step.clone(),
             subject: subject.clone(),
-            action: action.map(str::to_owned),
+            action,
             why: printable(&trouble.why, WIDTH),
             answer: trouble.answer.as_ref().map(|answer| printable(answer, WIDTH)),
             life,

@@ -4,7 +4,7 @@ use super::failure_report::FailureReport;
 use super::outcome::ApplyOutcome;
 use super::subject::EventSubject;
 use crate::model::{HostName, InstanceId};
-use crate::plan::StepId;
+use crate::plan::{ActionKind, StepId};
 use serde::{Serialize, Serializer};
 use std::time::Duration;
 
@@ -29,12 +29,12 @@ pub enum EventKind {
     /// A step begins.
     StepBegan { step: StepId, subject: EventSubject },
     /// One action of a step begins (`stop`, `switch`, `start`, `await ready`, …).
-    ActionBegan { step: StepId, subject: EventSubject, action: String },
+    ActionBegan { step: StepId, subject: EventSubject, action: ActionKind },
     /// The action succeeded.
     ActionEnded {
         step: StepId,
         subject: EventSubject,
-        action: String,
+        action: ActionKind,
         #[serde(serialize_with = "millis")]
         took: Duration,
     },

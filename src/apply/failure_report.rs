@@ -1,7 +1,7 @@
 //! The report of a failed step.
 
 use super::subject::EventSubject;
-use crate::plan::StepId;
+use crate::plan::{ActionKind, StepId};
 use serde::Serialize;
 
 /// Everything about one failed step.
@@ -12,7 +12,7 @@ pub struct FailureReport {
     /// The host, instance or service that it is about.
     pub subject: EventSubject,
     /// The action that failed, when the step has several.
-    pub action: Option<String>,
+    pub action: Option<ActionKind>,
     /// Why, in one line.
     pub why: String,
     /// What the gate answered last.

@@ -9,7 +9,7 @@ use super::subject::EventSubject;
 use crate::history::JournalRecord;
 use crate::host::Op;
 use crate::model::HostName;
-use crate::plan::StepId;
+use crate::plan::{ActionKind, StepId};
 use futures::future::join_all;
 
 impl Run<'_> {
@@ -19,7 +19,7 @@ impl Run<'_> {
         host: &HostName,
         step: &StepId,
         subject: &EventSubject,
-        action: &str,
+        action: ActionKind,
         work: impl Future<Output = Result<T, StepError>>,
     ) -> Result<T, StepError> {
         self.locks_held().await?;
@@ -27,7 +27,7 @@ impl Run<'_> {
             at: self.millis(),
             step: step.clone(),
             subject: subject.to_string(),
-            action: action.to_owned(),
+            action: action.to_string(),
         };
         let is_late = self.mutated(Mutation::JournalAfterEffect);
         if !is_late {
@@ -44,7 +44,7 @@ impl Run<'_> {
             at: self.millis(),
             step: step.clone(),
             subject: subject.to_string(),
-            action: action.to_owned(),
+            action: action.to_string(),
             took: u64::try_from(took.as_millis()).unwrap_or(u64::MAX),
             failed: result.as_ref().err().map(|trouble| trouble.why.clone()),
         };

@@ -12,7 +12,7 @@ use super::subject::EventSubject;
 use crate::host::Question;
 use crate::inventory::Verdict;
 use crate::model::{InstanceId, ServiceName};
-use crate::plan::{PickRule, Roll, Step, StepId};
+use crate::plan::{ActionKind, PickRule, Roll, Step, StepId};
 use futures::future::join_all;
 use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
@@ -147,7 +147,7 @@ impl Run<'_> {
         }
         let service = left.first().map(|roll| EventSubject::Service(roll.service.clone()));
         match service {
-            Some(subject) => self.halt(step, &subject, Some("pick next"), None, trouble).await,
+            Some(subject) => self.halt(step, &subject, Some(ActionKind::PickNext), None, trouble).await,
             None => Halt::Halted,
         }
     }

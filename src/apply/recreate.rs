@@ -7,7 +7,7 @@ use super::run::Run;
 use super::subject::EventSubject;
 use crate::host::HookTime;
 use crate::model::{InstanceId, ServiceName};
-use crate::plan::{Roll, Step, StepKind, Wave};
+use crate::plan::{ActionKind, Roll, Step, StepKind, Wave};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
@@ -55,7 +55,7 @@ impl Run<'_> {
                 recreated.await_ready(within).await?;
                 recreated.hooks(HookTime::AfterReady).await
             };
-            if let Err(trouble) = recreated.recorded("start again", work).await {
+            if let Err(trouble) = recreated.recorded(ActionKind::StartAgain, work).await {
                 let text = format!("it could not be started again at its previous generation: {}", trouble.why);
                 self.tell(EventKind::Warned { subject: EventSubject::Instance(id), text }).await;
             }

@@ -11,7 +11,7 @@ use crate::desired::Instance;
 use crate::host::{HookTime, Op};
 use crate::inventory::HoldKind;
 use crate::model::{Gate, ServiceName};
-use crate::plan::{Action, GateKind, Refusal, Roll, Step, Wave};
+use crate::plan::{Action, ActionKind, GateKind, Refusal, Roll, Step, Wave};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -109,7 +109,7 @@ impl InstanceRoll<'_> {
 
     /// Does one action. `disturbed` says whether the instance counts as disturbed when it fails.
     async fn do_action(&self, action: &Action, disturbed: bool) -> Result<(), Halt> {
-        match self.recorded(action.name(), self.perform(action)).await {
+        match self.recorded(action.kind(), self.perform(action)).await {
             Ok(()) => Ok(()),
             Err(trouble) => Err(self.action_failed(action, disturbed, trouble).await),
         }
@@ -153,7 +153,7 @@ impl InstanceRoll<'_> {
     /// Does something between two records in the journal.
     pub(crate) async fn recorded(
         &self,
-        action: &str,
+        action: ActionKind,
         work: impl Future<Output = Result<(), StepError>>,
     ) -> Result<(), StepError> {
         self.run.recorded(&self.roll.instance.host, &self.step.id, &self.subject(), action, work).await
@@ -166,7 +166,7 @@ impl InstanceRoll<'_> {
             return self.run.halt(self.step, &self.subject(), None, None, trouble).await;
         }
         let mut report =
-            self.run.failure(self.step, &self.subject(), Some(action.name()), Some(&self.instance), &trouble).await;
+            self.run.failure(self.step, &self.subject(), Some(action.kind()), Some(&self.instance), &trouble).await;
         if trouble.cause == Cause::LockLost {
             // Another run may have the lock by now, so this one changes nothing more.
             "esapply lost the lock, so it changed nothing more".clone_into(&mut report.then);
@@ -197,9 +197,10 @@ impl InstanceRoll<'_> {
         };
         match accepted.await {
             Ok(()) => Ok(()),
-            Err(trouble) => {
-                Err(self.run.halt(self.step, &self.subject(), Some("accept"), Some(&self.instance), trouble).await)
-            }
+            Err(trouble) => Err(self
+                .run
+                .halt(self.step, &self.subject(), Some(ActionKind::Accept), Some(&self.instance), trouble)
+                .await),
         }
     }
 
@@ -233,7 +234,7 @@ impl InstanceRoll<'_> {
         match self.run.leaders(self.step, &self.roll.service).await {
             Ok(leaders) => Ok(leaders.contains(&self.roll.instance)),
             Err(trouble) => {
-                Err(self.run.halt(self.step, &self.subject(), Some(Action::IfLeads.name()), None, trouble).await)
+                Err(self.run.halt(self.step, &self.subject(), Some(ActionKind::IfLeads), None, trouble).await)
             }
         }
     }

@@ -13,7 +13,7 @@ use crate::desired::DesiredHost;
 use crate::host::{FailureKind, HookTime, Op};
 use crate::inventory::{Hold, HoldKind};
 use crate::model::{Digest, Gate, OnFailure};
-use crate::plan::Action;
+use crate::plan::{Action, ActionKind};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -29,7 +29,7 @@ pub(crate) struct WayBack {
 
 /// The action at which a rollback failed, and why.
 struct RollbackFailure {
-    action: &'static str,
+    action: ActionKind,
     trouble: StepError,
 }
 
@@ -82,7 +82,7 @@ impl InstanceRoll<'_> {
     async fn go_back(&self, way_back: WayBack, why: &str) -> Result<(), RollbackFailure> {
         let (run, instance, to) = (self.run, &self.instance, way_back.to);
         let host = run.desired_host(&self.roll.instance.host);
-        let host = host.map_err(|trouble| RollbackFailure { action: "roll back", trouble })?;
+        let host = host.map_err(|trouble| RollbackFailure { action: ActionKind::RollBack, trouble })?;
         let reloads = self.has(|action| matches!(action, Action::Reload));
         let restarts = self.has(|action| matches!(action, Action::Start { .. })) || !reloads;
         let held = Hold {
@@ -93,29 +93,29 @@ impl InstanceRoll<'_> {
             to: Some(to),
         };
         let hold = Op::Hold { host: Arc::clone(&host), instance: Arc::clone(instance), held: Some(held) };
-        self.back_action("hold", run.operate(&hold)).await?;
+        self.back_action(ActionKind::Hold, run.operate(&hold)).await?;
         if restarts {
             self.stop_to_go_back(&host).await?;
         }
         let switch = Op::Switch { host: Arc::clone(&host), instance: Arc::clone(instance), to };
-        self.back_action("roll back: switch", run.operate(&switch)).await?;
+        self.back_action(ActionKind::RollBackSwitch, run.operate(&switch)).await?;
         run.switched(&instance.id, to, false);
         if restarts {
-            self.back_action("roll back: start", self.start(false)).await?;
+            self.back_action(ActionKind::RollBackStart, self.start(false)).await?;
         } else {
             let reload = Op::Reload { host, instance: Arc::clone(instance) };
-            self.back_action("roll back: reload", run.operate(&reload)).await?;
+            self.back_action(ActionKind::RollBackReload, run.operate(&reload)).await?;
         }
         self.await_previous_generation().await
     }
 
     async fn stop_to_go_back(&self, host: &Arc<DesiredHost>) -> Result<(), RollbackFailure> {
         // Another instance may be what makes the service unhealthy: then this one is needed.
-        self.back_action("roll back: check safe", self.may_go_back()).await?;
+        self.back_action(ActionKind::RollBackCheckSafe, self.may_go_back()).await?;
         // A setting that is changed already stays changed; its record says what it was.
         let is_changed = self.run.state().undo.values().any(|undo| undo.users.contains(&self.roll.instance));
         if self.has(|action| matches!(action, Action::BeforeStop)) && !is_changed {
-            let hooks = self.back_action("roll back: before stop", self.hooks(HookTime::BeforeStop));
+            let hooks = self.back_action(ActionKind::RollBackBeforeStop, self.hooks(HookTime::BeforeStop));
             if let Err(RollbackFailure { trouble, .. }) = hooks.await {
                 let text = format!("a `before-stop` hook failed before the rollback: {}", trouble.why);
                 self.run.tell(EventKind::Warned { subject: self.subject(), text }).await;
@@ -123,23 +123,23 @@ impl InstanceRoll<'_> {
         }
         let (instance, within) = (Arc::clone(&self.instance), self.instance.process.stop_within);
         let stop = Op::Stop { host: Arc::clone(host), instance, within };
-        self.back_action("roll back: stop", self.run.operate(&stop)).await
+        self.back_action(ActionKind::RollBackStop, self.run.operate(&stop)).await
     }
 
     /// Waits until the instance and its service are well again.
     async fn await_previous_generation(&self) -> Result<(), RollbackFailure> {
         let limit = |gate: &Option<Gate>| gate.as_ref().map_or(WITHIN, |gate| gate.within);
         let module = &self.instance.module;
-        self.back_action("roll back: await ready", self.await_ready(limit(&module.ready))).await?;
+        self.back_action(ActionKind::RollBackAwaitReady, self.await_ready(limit(&module.ready))).await?;
         if self.has(|action| matches!(action, Action::AfterReady)) {
-            self.back_action("roll back: after ready", self.hooks(HookTime::AfterReady)).await?;
+            self.back_action(ActionKind::RollBackAfterReady, self.hooks(HookTime::AfterReady)).await?;
         }
-        self.back_action("roll back: await healthy", self.await_healthy(limit(&module.healthy))).await
+        self.back_action(ActionKind::RollBackAwaitHealthy, self.await_healthy(limit(&module.healthy))).await
     }
 
     async fn back_action(
         &self,
-        action: &'static str,
+        action: ActionKind,
         work: impl Future<Output = Result<(), StepError>>,
     ) -> Result<(), RollbackFailure> {
         self.recorded(action, work).await.map_err(|trouble| RollbackFailure { action, trouble })

@@ -9,7 +9,7 @@ use crate::desired::{DesiredHost, Instance, Platform};
 use crate::host::{Connections, FailureKind, Host, LockGuard, ObservationRequest, Op};
 use crate::inventory::{HostObservation, Inventory, UndoRecord};
 use crate::model::{Digest, HostName, InstanceId, Name, RoleId, ServiceName};
-use crate::plan::{Plan, Step, StepId, rounds};
+use crate::plan::{ActionKind, Plan, Step, StepId, rounds};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
@@ -186,13 +186,13 @@ impl<'a> Run<'a> {
         }
     }
 
-    pub(crate) async fn action_began(&self, step: &StepId, subject: &EventSubject, action: &str) {
-        let (step, subject, action) = (step.clone(), subject.clone(), action.to_owned());
+    pub(crate) async fn action_began(&self, step: &StepId, subject: &EventSubject, action: ActionKind) {
+        let (step, subject) = (step.clone(), subject.clone());
         self.tell(EventKind::ActionBegan { step, subject, action }).await;
     }
 
-    pub(crate) async fn action_ended(&self, step: &StepId, subject: &EventSubject, action: &str, took: Duration) {
-        let (step, subject, action) = (step.clone(), subject.clone(), action.to_owned());
+    pub(crate) async fn action_ended(&self, step: &StepId, subject: &EventSubject, action: ActionKind, took: Duration) {
+        let (step, subject) = (step.clone(), subject.clone());
         self.tell(EventKind::ActionEnded { step, subject, action, took }).await;
     }
 

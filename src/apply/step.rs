@@ -13,15 +13,9 @@ use crate::desired::{Instance, Software};
 use crate::host::{Op, Question};
 use crate::inventory::DestroyRecord;
 use crate::model::{HostName, InstanceId, Name, ServiceName};
-use crate::plan::{GateKind, Step, StepKind};
+use crate::plan::{ActionKind, GateKind, Step, StepKind};
 use std::sync::Arc;
 use std::time::Duration;
-
-/// An operation on a host, with its name in the journal.
-struct HostAction {
-    name: &'static str,
-    op: Op,
-}
 
 impl Run<'_> {
     /// Does one step.
@@ -45,119 +39,84 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Does a step that is one action.
+    /// Does a step that is one action. Every kind of step does its work here, or fails.
     async fn single_action(&self, step: &Step, subject: &EventSubject) -> Result<(), StepError> {
+        let misplaced = || StepError::new(Cause::Plan, "the step is not a single action");
+        let action = step.kind.single_action().ok_or_else(misplaced)?;
         let journal_host = self.journal_host(step)?;
-        if let Some(HostAction { name, op }) = self.host_action(step)? {
-            let host = &op.host().name;
-            self.look(host).await?;
-            if let Op::Destroy { purge_data: true, .. } = op {
-                return self.recorded(host, &step.id, subject, name, self.destroy_with_journal(&op)).await;
-            }
-            return self.recorded(host, &step.id, subject, name, self.operate(&op)).await;
-        }
-        match &step.kind {
+        let op = match &step.kind {
+            StepKind::Barrier | StepKind::Roll(_) | StepKind::PickNext { .. } => return Err(misplaced()),
             StepKind::Undo { host, record, service, setting } => {
                 self.look(host).await?;
                 let work = self.undo_left(&step.id, host, record, service, setting);
-                self.recorded(host, &step.id, subject, "undo", work).await
+                return self.recorded(host, &step.id, subject, action, work).await;
             }
             StepKind::Repair { service, instance, setting, value } => {
                 let work = self.set_setting(&step.id, service, instance.as_ref(), setting, value);
-                self.recorded(&journal_host, &step.id, subject, "repair", work).await
+                return self.recorded(&journal_host, &step.id, subject, action, work).await;
             }
             StepKind::Gate { service, gate, members, within } => {
                 let work = self.gate(step, service, *gate, members, *within);
-                self.recorded(&journal_host, &step.id, subject, gate_name(*gate), work).await
+                return self.recorded(&journal_host, &step.id, subject, action, work).await;
             }
             StepKind::Before { service, rules, members, within } => {
                 let work = self.check_before_phase(step, service, rules, members, *within);
-                self.recorded(&journal_host, &step.id, subject, "before", work).await
+                return self.recorded(&journal_host, &step.id, subject, action, work).await;
             }
-            // A barrier does nothing. The others are done by `host_action`, `roll` and `pick_next`.
-            StepKind::Barrier
-            | StepKind::Roll(_)
-            | StepKind::PickNext { .. }
-            | StepKind::Prepare { .. }
-            | StepKind::Fetch { .. }
-            | StepKind::Assemble { .. }
-            | StepKind::Render { .. }
-            | StepKind::Supervise { .. }
-            | StepKind::Retire { .. }
-            | StepKind::Provide { .. }
-            | StepKind::Install { .. }
-            | StepKind::Describe { .. }
-            | StepKind::Collect { .. }
-            | StepKind::Purge { .. }
-            | StepKind::BeginDestroy { .. }
-            | StepKind::CancelDestroy { .. }
-            | StepKind::Destroy { .. } => Ok(()),
-        }
-    }
-
-    /// The operation of a step that works on one host; `None` for all other steps.
-    fn host_action(&self, step: &Step) -> Result<Option<HostAction>, StepError> {
-        let (name, op) = match &step.kind {
             StepKind::Prepare { host, debris } => {
                 let instances = self.instances_on(host);
-                ("prepare", Op::Prepare { host: self.desired_host(host)?, instances, debris: debris.clone() })
+                Op::Prepare { host: self.desired_host(host)?, instances, debris: debris.clone() }
             }
             StepKind::Fetch { host, folder } => {
-                ("fetch", Op::Fetch { host: self.desired_host(host)?, software: self.software(host, folder)? })
+                Op::Fetch { host: self.desired_host(host)?, software: self.software(host, folder)? }
             }
             StepKind::Assemble { host, folder } => {
-                ("assemble", Op::Assemble { host: self.desired_host(host)?, software: self.software(host, folder)? })
+                Op::Assemble { host: self.desired_host(host)?, software: self.software(host, folder)? }
             }
             StepKind::Render { instance, generation } => {
                 let instance = self.instance_of(step, instance)?;
                 if instance.content_generation != *generation {
                     return Err(StepError::new(Cause::Plan, "the plan was made from another cluster.kdl"));
                 }
-                ("render", Op::Render { host: self.desired_host(&instance.id.host)?, instance })
+                Op::Render { host: self.desired_host(&instance.id.host)?, instance }
             }
-            StepKind::Supervise { host } => ("supervise", Op::Supervise { host: self.desired_host(host)? }),
+            StepKind::Supervise { host } => Op::Supervise { host: self.desired_host(host)? },
             StepKind::Provide { host, keep, set } => {
-                ("provide", Op::Provide { host: self.desired_host(host)?, keep: keep.clone(), set: set.clone() })
+                Op::Provide { host: self.desired_host(host)?, keep: keep.clone(), set: set.clone() }
             }
             StepKind::Install { host, packages } => {
-                ("install", Op::Install { host: self.desired_host(host)?, packages: packages.clone() })
+                Op::Install { host: self.desired_host(host)?, packages: packages.clone() }
             }
             StepKind::Describe { host } => {
                 let description = self.platform.description.clone();
                 let description = description
                     .ok_or_else(|| StepError::new(Cause::Plan, "the files of the platform are not known here"))?;
-                ("describe", Op::Describe { host: self.desired_host(host)?, description })
+                Op::Describe { host: self.desired_host(host)?, description }
             }
-            StepKind::Retire { host } => ("retire", Op::Retire { host: self.desired_host(host)? }),
+            StepKind::Retire { host } => Op::Retire { host: self.desired_host(host)? },
             StepKind::Collect { host } => {
                 let host = self.desired_host(host)?;
                 let keep = host.software.keys().cloned().collect();
-                ("collect", Op::Collect { host, keep })
+                Op::Collect { host, keep }
             }
-            StepKind::Purge { host, role } => {
-                ("purge", Op::Purge { host: self.desired_host(host)?, role: role.clone() })
-            }
+            StepKind::Purge { host, role } => Op::Purge { host: self.desired_host(host)?, role: role.clone() },
             StepKind::BeginDestroy { host, purge_data } => {
                 let (by, since) = (self.options.claim.who.clone(), self.options.claim.since.clone());
                 let record = Some(DestroyRecord { by, since, purge_data: *purge_data });
-                ("begin to destroy", Op::RecordDestroy { host: self.desired_host(host)?, record })
+                Op::RecordDestroy { host: self.desired_host(host)?, record }
             }
-            StepKind::CancelDestroy { host } => {
-                ("cancel destroy", Op::RecordDestroy { host: self.desired_host(host)?, record: None })
-            }
+            StepKind::CancelDestroy { host } => Op::RecordDestroy { host: self.desired_host(host)?, record: None },
             StepKind::Destroy { host, purge_data, folders } => {
                 let (purge_data, folders, roles) = (*purge_data, folders.clone(), self.roles_on(host));
-                ("destroy", Op::Destroy { host: self.desired_host(host)?, roles, purge_data, folders })
+                Op::Destroy { host: self.desired_host(host)?, roles, purge_data, folders }
             }
-            StepKind::Barrier
-            | StepKind::Undo { .. }
-            | StepKind::Repair { .. }
-            | StepKind::Roll(_)
-            | StepKind::PickNext { .. }
-            | StepKind::Gate { .. }
-            | StepKind::Before { .. } => return Ok(None),
         };
-        Ok(Some(HostAction { name, op }))
+        let host = &op.host().name;
+        self.look(host).await?;
+        if let Op::Destroy { purge_data: true, .. } = op {
+            return self.recorded(host, &step.id, subject, action, self.destroy_with_journal(&op)).await;
+        }
+        self.recorded(host, &step.id, subject, action, self.operate(&op)).await
     }
 
     /// Waits until the rules hold that a module has before a phase. A rule without an answer does not hold.
@@ -193,7 +152,7 @@ impl Run<'_> {
         members: &[InstanceId],
         within: Duration,
     ) -> Result<(), StepError> {
-        let wait = Wait::new(&step.id, EventSubject::Service(service.clone()), gate_name(gate), within);
+        let wait = Wait::new(&step.id, EventSubject::Service(service.clone()), gate.action().name(), within);
         let wait = Wait { twice: self.wants_twice(service, gate), ..wait };
         let question = Question::of_service(service.clone(), gate, members.to_vec());
         self.wait(&wait, &question).await
@@ -209,7 +168,7 @@ impl Run<'_> {
         &self,
         step: &Step,
         subject: &EventSubject,
-        action: Option<&str>,
+        action: Option<ActionKind>,
         instance: Option<&Instance>,
         trouble: &StepError,
     ) -> FailureReport {
@@ -228,7 +187,7 @@ impl Run<'_> {
         &self,
         step: &Step,
         subject: &EventSubject,
-        action: Option<&str>,
+        action: Option<ActionKind>,
         instance: Option<&Instance>,
         trouble: StepError,
     ) -> Halt {
@@ -269,12 +228,5 @@ pub(super) fn subject(step: &Step) -> Option<EventSubject> {
         StepKind::Repair { service, .. } | StepKind::Gate { service, .. } | StepKind::Before { service, .. } => {
             Some(EventSubject::Service(service.clone()))
         }
-    }
-}
-
-const fn gate_name(gate: GateKind) -> &'static str {
-    match gate {
-        GateKind::Healthy => "healthy",
-        GateKind::Converged => "converged",
     }
 }

@@ -2,6 +2,7 @@
 
 use super::PastRun;
 use crate::inventory::{Durations, Typical};
+use crate::plan::ActionKind;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -10,12 +11,12 @@ const COUNTED: usize = 10;
 
 /// The median duration of each action. Actions that failed or never ended don't count. `runs` has the newest run first.
 pub fn durations(runs: &[PastRun]) -> Durations {
-    let mut times: BTreeMap<(String, &str), Vec<Duration>> = BTreeMap::new();
+    let mut times: BTreeMap<(String, ActionKind), Vec<Duration>> = BTreeMap::new();
     for step in runs.iter().flat_map(|run| &run.steps) {
         for entry in step.entries.iter().filter(|entry| entry.failed.is_none()) {
-            let Some(took) = entry.took else { continue };
-            let about = about(&step.step, &entry.subject, &entry.action).to_owned();
-            let known = times.entry((about, entry.action.as_str())).or_default();
+            let Some((took, action)) = entry.took.zip(entry.kind()) else { continue };
+            let about = about(&step.step, &entry.subject, action).to_owned();
+            let known = times.entry((about, action)).or_default();
             if known.len() < COUNTED {
                 known.push(took);
             }
@@ -24,7 +25,7 @@ pub fn durations(runs: &[PastRun]) -> Durations {
     let mut durations = Durations::default();
     for ((about, action), times) in times {
         if let Some(typical) = typical(&times) {
-            durations.note(about, action.to_owned(), typical);
+            durations.note(about, action.to_string(), typical);
         }
     }
     durations
@@ -41,10 +42,15 @@ pub fn typical(times: &[Duration]) -> Option<Typical> {
 
 /// Durations are kept by role, by software, or by service. Those of actions on a whole host are kept together: the
 /// result is empty.
-pub fn about<'a>(step: &'a str, subject: &'a str, action: &str) -> &'a str {
+pub fn about<'a>(step: &'a str, subject: &'a str, action: ActionKind) -> &'a str {
     match action {
-        "fetch" | "assemble" => software(step.split(' ').nth(1).unwrap_or_default()),
-        "prepare" | "supervise" | "retire" | "describe" | "collect" | "undo" => "",
+        ActionKind::Fetch | ActionKind::Assemble => software(step.split(' ').nth(1).unwrap_or_default()),
+        ActionKind::Prepare
+        | ActionKind::Supervise
+        | ActionKind::Retire
+        | ActionKind::Describe
+        | ActionKind::Collect
+        | ActionKind::Undo => "",
         _ => subject.split_once('@').map_or(subject, |(role, _)| role),
     }
 }

@@ -3,7 +3,7 @@
 use super::durations::about;
 use crate::inventory::{Durations, Typical};
 use crate::model::RoleId;
-use crate::plan::{Action, GateKind, Plan, Roll, Step, StepId, StepKind};
+use crate::plan::{Action, ActionKind, Plan, Roll, Step, StepId, StepKind};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -37,7 +37,7 @@ enum StepPart<K> {
 }
 
 /// An action with the role, software or service that its durations are kept for.
-type TimedKind = (String, &'static str);
+type TimedKind = (String, ActionKind);
 
 /// How long the remaining steps will take.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -94,7 +94,7 @@ impl Forecast {
     /// step.
     pub fn left(&self, durations: &Durations, progress: impl Fn(usize) -> StepProgress) -> TimeLeft {
         let known: Vec<Option<Duration>> =
-            self.kinds.iter().map(|(about, action)| durations.of(about, action).map(Typical::took)).collect();
+            self.kinds.iter().map(|(about, action)| durations.of(about, action.name()).map(Typical::took)).collect();
         let mut ends: Vec<Duration> = Vec::with_capacity(self.steps.len());
         let mut left = TimeLeft::default();
         // The list has each step after the steps that it waits for.
@@ -137,50 +137,25 @@ fn sum<K>(parts: &[StepPart<K>], duration_of: impl Fn(&K) -> Option<Duration>) -
 
 /// The parts of a step, and how many times they run one after the other.
 fn parts(step: &Step) -> (Vec<StepPart<TimedKind>>, u32) {
-    let like = |subject: &str, action: &'static str| {
-        vec![StepPart::Like((about(&step.id.0, subject, action).to_owned(), action))]
-    };
-    let parts = match &step.kind {
-        StepKind::Prepare { host, .. } => like(host.as_str(), "prepare"),
-        StepKind::Fetch { host, .. } => like(host.as_str(), "fetch"),
-        StepKind::Assemble { host, .. } => like(host.as_str(), "assemble"),
-        StepKind::Render { instance, .. } => like(&instance.to_string(), "render"),
-        StepKind::Supervise { host } => like(host.as_str(), "supervise"),
-        StepKind::Install { host, .. } => like(host.as_str(), "install"),
-        StepKind::Provide { host, .. } => like(host.as_str(), "provide"),
-        StepKind::Describe { host } => like(host.as_str(), "describe"),
-        StepKind::Retire { host } => like(host.as_str(), "retire"),
-        StepKind::Collect { host } => like(host.as_str(), "collect"),
-        StepKind::Purge { host, .. } => like(host.as_str(), "purge"),
-        StepKind::BeginDestroy { host, .. } => like(host.as_str(), "begin to destroy"),
-        StepKind::CancelDestroy { host } => like(host.as_str(), "cancel destroy"),
-        StepKind::Destroy { host, .. } => like(host.as_str(), "destroy"),
-        StepKind::Undo { host, .. } => like(host.as_str(), "undo"),
-        StepKind::Barrier => Vec::new(),
-        StepKind::Repair { service, .. } => like(service.as_str(), "repair"),
-        StepKind::Gate { service, gate, .. } => like(service.as_str(), gate_name(*gate)),
-        StepKind::Before { service, .. } => like(service.as_str(), "before"),
-        StepKind::Roll(roll) => rolled(roll),
+    let subject = match &step.kind {
+        StepKind::Roll(roll) => return (rolled(roll), 1),
         StepKind::PickNext { candidates, budget, take, .. } => {
             let batches = take.div_ceil((*budget).max(1));
             return (candidates.first().map(rolled).unwrap_or_default(), batches);
         }
+        StepKind::Render { instance, .. } => Some(instance.to_string()),
+        other => other.host().map(ToString::to_string).or_else(|| other.service().map(ToString::to_string)),
     };
-    (parts, 1)
-}
-
-/// The name of a gate in journals.
-const fn gate_name(gate: GateKind) -> &'static str {
-    match gate {
-        GateKind::Healthy => "healthy",
-        GateKind::Converged => "converged",
-    }
+    let like = |(subject, action): (String, ActionKind)| {
+        StepPart::Like((about(&step.id.0, &subject, action).to_owned(), action))
+    };
+    (subject.zip(step.kind.single_action()).map(like).into_iter().collect(), 1)
 }
 
 fn rolled(roll: &Roll) -> Vec<StepPart<TimedKind>> {
     let part = |action: &Action| match action {
         Action::Soak { for_ } => StepPart::Fixed(*for_),
-        other => StepPart::Like((roll.instance.role.to_string(), other.name())),
+        other => StepPart::Like((roll.instance.role.to_string(), other.kind())),
     };
     roll.actions.iter().map(part).collect()
 }
@@ -198,10 +173,10 @@ pub fn instances(plan: &Plan, durations: &Durations) -> BTreeMap<RoleId, Option<
             continue;
         }
         let times = parts.iter().filter_map(|part| match part {
-            StepPart::Like((about, action)) => Some(durations.of(about, action).map_or(0, |typical| typical.of)),
+            StepPart::Like((about, action)) => Some(durations.of(about, action.name()).map_or(0, |typical| typical.of)),
             StepPart::Fixed(_) => None,
         });
-        let took = |(about, action): &TimedKind| durations.of(about, action).map(Typical::took);
+        let took = |(about, action): &TimedKind| durations.of(about, action.name()).map(Typical::took);
         let estimate = sum(&parts, took).map(|took| (took, times.min().unwrap_or_default()));
         let longest = roles.entry(role.clone()).or_insert(estimate);
         *longest = longest.zip(estimate).map(|(longest, estimate)| longest.max(estimate));

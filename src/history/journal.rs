@@ -4,6 +4,7 @@
 use super::JournalRecord;
 use crate::inventory::printable;
 use crate::model::{Digest, HostName};
+use crate::plan::ActionKind;
 use std::time::Duration;
 
 /// Longest text in a record, in characters.
@@ -75,6 +76,13 @@ pub struct JournalEntry {
     pub took: Option<Duration>,
     /// Why it failed.
     pub failed: Option<String>,
+}
+
+impl JournalEntry {
+    /// Its kind, if this release knows it.
+    pub fn kind(&self) -> Option<ActionKind> {
+        ActionKind::named(&self.action)
+    }
 }
 
 /// How a run ended.

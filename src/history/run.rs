@@ -2,6 +2,7 @@
 
 use super::{Header, Journal, JournalEntry, Recorded};
 use crate::model::HostName;
+use crate::plan::ActionKind;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -112,11 +113,11 @@ impl PastRun {
     pub fn switched(&self) -> BTreeSet<String> {
         let mut switched = BTreeSet::new();
         for step in &self.steps {
-            let subjects_of = |action: &'static str| {
-                step.entries.iter().filter(move |entry| entry.action == action).map(|entry| &entry.subject)
+            let subjects_of = |action: ActionKind| {
+                step.entries.iter().filter(move |entry| entry.kind() == Some(action)).map(|entry| &entry.subject)
             };
-            let rolled_back: BTreeSet<&String> = subjects_of("hold").collect();
-            switched.extend(subjects_of("switch").filter(|subject| !rolled_back.contains(*subject)).cloned());
+            let rolled_back: BTreeSet<&String> = subjects_of(ActionKind::Hold).collect();
+            switched.extend(subjects_of(ActionKind::Switch).filter(|subject| !rolled_back.contains(*subject)).cloned());
         }
         switched
     }
@@ -125,7 +126,7 @@ impl PastRun {
     pub fn slowest(&self, most: usize) -> Vec<&JournalEntry> {
         let entries = self.steps.iter().flat_map(|step| &step.entries);
         let mut waits: Vec<&JournalEntry> =
-            entries.filter(|entry| entry.took.is_some() && entry.action != "soak").collect();
+            entries.filter(|entry| entry.took.is_some() && entry.kind() != Some(ActionKind::Soak)).collect();
         waits.sort_by(|a, b| b.took.cmp(&a.took).then_with(|| (&a.subject, &a.action).cmp(&(&b.subject, &b.action))));
         waits.truncate(most);
         waits

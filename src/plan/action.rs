@@ -88,30 +88,6 @@ pub enum Action {
 }
 
 impl Action {
-    /// Its name in journals and events.
-    pub const fn name(&self) -> &'static str {
-        match self {
-            Self::IfLeads => "if it leads",
-            Self::Drain { .. } => "drain",
-            Self::Withdraw => "withdraw",
-            Self::PutBack => "put back",
-            Self::Hold { .. } => "hold",
-            Self::Release => "release",
-            Self::AwaitOthers { .. } => "await others",
-            Self::CheckSafe => "check safe",
-            Self::BeforeStop => "before stop",
-            Self::Stop { .. } => "stop",
-            Self::StopUnsupervised { .. } => "stop unsupervised",
-            Self::Switch { .. } => "switch",
-            Self::Start { .. } => "start",
-            Self::Reload => "reload",
-            Self::AwaitReady { .. } => "await ready",
-            Self::AfterReady => "after ready",
-            Self::AwaitHealthy { .. } => "await healthy",
-            Self::Soak { .. } => "soak",
-        }
-    }
-
     /// Whether it stops the process.
     pub const fn is_stop(&self) -> bool {
         matches!(self, Self::Stop { .. } | Self::StopUnsupervised { .. })

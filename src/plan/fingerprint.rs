@@ -16,6 +16,10 @@ const MARK: usize = 16;
 /// The most characters of a fact's name that are shown.
 const SHOWN: usize = 300;
 
+/// The beginnings of the names of two facts about a role, as saved plans have them.
+const PROCESS: &str = "process ";
+const RUNS: &str = "runs ";
+
 /// What a plan relies on at one host.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
@@ -73,13 +77,13 @@ impl Fingerprint {
     fn changed(&self, host: &HostObservation, repaired: &BTreeSet<&RoleId>) -> Vec<String> {
         let now = match self.of {
             Reliance::Whole => Self::whole(host),
-            Reliance::Members => Self::members(host, self.facts.keys().filter_map(|name| name.strip_prefix("runs "))),
+            Reliance::Members => Self::members(host, self.facts.keys().filter_map(|name| name.strip_prefix(RUNS))),
         };
         if now.digest == self.digest {
             return Vec::new();
         }
         let matters = |name: &&String| {
-            let role = name.strip_prefix("process ");
+            let role = name.strip_prefix(PROCESS);
             !role.is_some_and(|role| repaired.iter().any(|repaired| repaired.as_str() == role))
         };
         let names: BTreeSet<&String> = self.facts.keys().chain(now.facts.keys()).collect();
@@ -139,7 +143,7 @@ fn whole(host: &HostObservation) -> BTreeMap<String, String> {
 fn of_instance(role: &str, instance: &InstanceObservation, facts: &mut BTreeMap<String, String>) {
     let generation = format!("{} {} {}", shown(instance.current), shown(instance.current_restart), instance.on_trial);
     facts.insert(format!("generation {role}"), generation);
-    facts.insert(format!("process {role}"), process(&instance.process));
+    facts.insert(format!("{PROCESS}{role}"), process(&instance.process));
     facts.extend(held(instance).map(|held| (format!("hold {role}"), held)));
     for (path, file) in &instance.files {
         // Placed files have an absolute path.
@@ -173,7 +177,7 @@ fn members<'a>(host: &HostObservation, roles: impl IntoIterator<Item = &'a str>)
     for role in roles {
         let instance = host.instances.get(role);
         let runs = instance.is_some_and(|one| matches!(one.process, ProcessObservation::Running(_)));
-        facts.insert(format!("runs {role}"), runs.to_string());
+        facts.insert(format!("{RUNS}{role}"), runs.to_string());
         facts.extend(instance.and_then(held).map(|held| (format!("hold {role}"), held)));
     }
     facts

@@ -2,7 +2,9 @@
 //! that it needs is refused; anything else that is missing is worth a warning.
 
 use super::host_rules::machine_of;
-use super::requirement_check::{DISK, PREFIX, RequirementCheck, RequirementState, SETPRIV, SYSTEMD, TAKEN, USED_BY};
+use super::requirement_check::{
+    DISK, PREFIX, RequirementCheck, RequirementState, RequirementTopic, SETPRIV, SYSTEMD, TAKEN,
+};
 use super::requirement_messages::RequirementMessage;
 use super::safety::Safety;
 use super::{PlanInput, Step, StepKind, provide};
@@ -29,11 +31,19 @@ struct CheckedRequirement {
     wants: String,
     has: String,
     can_be_allowed: bool,
+    topic: RequirementTopic,
 }
 
 impl CheckedRequirement {
-    fn new(state: RequirementState, name: &str, wants: &str, has: &str) -> Self {
-        Self { state, name: name.to_owned(), wants: wants.to_owned(), has: has.to_owned(), can_be_allowed: false }
+    fn new(state: RequirementState, topic: RequirementTopic, name: &str, wants: &str, has: &str) -> Self {
+        Self {
+            state,
+            name: name.to_owned(),
+            wants: wants.to_owned(),
+            has: has.to_owned(),
+            can_be_allowed: false,
+            topic,
+        }
     }
 }
 
@@ -50,8 +60,8 @@ impl Table {
 
     fn into_checks(self) -> impl Iterator<Item = RequirementCheck> {
         self.0.into_iter().map(|(requirement, (by, hosts))| {
-            let CheckedRequirement { state, name, wants, has, can_be_allowed } = requirement;
-            RequirementCheck { state, need: name, wants, has, by, hosts, can_be_allowed }
+            let CheckedRequirement { state, name, wants, has, can_be_allowed, topic } = requirement;
+            RequirementCheck { state, need: name, wants, has, by, hosts, can_be_allowed, topic }
         })
     }
 }
@@ -99,8 +109,10 @@ fn check_ports(input: &PlanInput<'_>, instance: &Instance, observed: &HostObserv
         removed.find(|removed| removed.ports.values().any(|own| own == port) && runs(removed, observed))
     };
     let check = |port: &u16| {
-        let has = removed(port).map_or_else(|| "in use".to_owned(), |by| format!("{USED_BY}{}", by.id.role));
-        CheckedRequirement::new(RequirementState::Fail, TAKEN, &format!("{port} free"), &has)
+        let used_by = removed(port).map(|removed| removed.id.role.clone());
+        let has = used_by.as_ref().map_or_else(|| "in use".to_owned(), |role| format!("in use by {role}"));
+        let topic = RequirementTopic::Port { port: *port, used_by };
+        CheckedRequirement::new(RequirementState::Fail, topic, TAKEN, &format!("{port} free"), &has)
     };
     instance.ports.values().filter(|port| observed.facts.taken.contains(port)).map(check).collect()
 }
@@ -113,15 +125,17 @@ fn check_start(instance: &Instance, host: &RequirementHost<'_>) -> Vec<CheckedRe
     let facts = &host.observed.facts;
     let files_have = |text: &str| instance.files.iter().any(|file| file.content.contains(text));
     let mut checks = Vec::new();
-    let mut fail = |name, wants, has| checks.push(CheckedRequirement::new(RequirementState::Fail, name, wants, has));
+    let mut fail = |topic, name, wants, has| {
+        checks.push(CheckedRequirement::new(RequirementState::Fail, topic, name, wants, has));
+    };
     if facts.read_only {
-        fail(PREFIX, "it to be writable", "mounted read-only");
+        fail(RequirementTopic::WritablePrefix, PREFIX, "it to be writable", "mounted read-only");
     }
     if facts.no_exec {
-        fail(PREFIX, "programs to run there", "mounted noexec");
+        fail(RequirementTopic::ExecutablePrefix, PREFIX, "programs to run there", "mounted noexec");
     }
     if facts.old_setpriv && (files_have("--init-groups") || files_have("--ambient-caps")) {
-        fail(SETPRIV, "util-linux 2.31 or later", "too old");
+        fail(RequirementTopic::Setpriv, SETPRIV, "util-linux 2.31 or later", "too old");
     }
     let starts_at_boot = host.declared.boot.as_ref().is_some_and(|boot| boot.unit.contains(WITHOUT_LIMIT));
     if let Some(version) = facts.old_systemd
@@ -129,7 +143,8 @@ fn check_start(instance: &Instance, host: &RequirementHost<'_>) -> Vec<CheckedRe
         && (starts_at_boot || files_have(WITHOUT_LIMIT))
     {
         let wants = "229 or later, which waits until it has ended";
-        checks.push(CheckedRequirement::new(RequirementState::Warn, SYSTEMD, wants, &version.to_string()));
+        let has = version.to_string();
+        checks.push(CheckedRequirement::new(RequirementState::Warn, RequirementTopic::Systemd, SYSTEMD, wants, &has));
     }
     checks
 }
@@ -182,6 +197,7 @@ impl<'a> RequirementHost<'a> {
             wants: kind.wants(),
             has,
             can_be_allowed: can_be_provided && !is_allowed,
+            topic: RequirementTopic::of(kind),
         }
     }
 
@@ -234,7 +250,7 @@ fn check_user(user: &str, observed: &HostObservation) -> CheckedRequirement {
         (0, false) => (RequirementState::Fixed, "not there".to_owned()),
         (uid, _) => (RequirementState::Pass, format!("not used: services run as user {uid}")),
     };
-    CheckedRequirement::new(state, USER, user, &has)
+    CheckedRequirement::new(state, RequirementTopic::User, USER, user, &has)
 }
 
 /// The hosts of one machine, and the bytes on their disk that a plan needs and that are free.
@@ -276,6 +292,7 @@ fn check_disks(input: &PlanInput<'_>) -> Vec<RequirementCheck> {
         by: BTreeSet::new(),
         hosts: machine.hosts,
         can_be_allowed: false,
+        topic: RequirementTopic::Disk,
     };
     machines.into_values().map(check).collect()
 }
@@ -294,7 +311,7 @@ pub(super) fn judge(checks: &[RequirementCheck], steps: &[Step], safety: &mut Sa
                 && check.hosts.iter().any(|host| supervised.contains(host))
         };
         let starts_instance = || started.iter().any(|id| check.hosts.contains(&id.host) && check.by.contains(&id.role));
-        if check.need == DISK { !steps.is_empty() } else { starts_supervisor() || starts_instance() }
+        if check.topic == RequirementTopic::Disk { !steps.is_empty() } else { starts_supervisor() || starts_instance() }
     };
     for check in checks {
         let RequirementMessage { message, help } = RequirementMessage::of(check);

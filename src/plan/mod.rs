@@ -6,6 +6,7 @@
 //! `commands.rs` is the entry, and `planner.rs` the page to read first.
 
 mod action;
+mod action_kind;
 mod adoptions;
 mod all_rounds;
 mod budget;
@@ -68,6 +69,7 @@ mod versions;
 mod waves;
 
 pub use action::Action;
+pub use action_kind::ActionKind;
 pub use commands::plan;
 pub use fingerprint::{Fingerprint, Reliance, Stale};
 pub use host_requirements::requirement_checks;

@@ -66,6 +66,11 @@ pub enum Reason {
     Follows,
 }
 
+impl Reason {
+    /// The supervisor in [`Reason::Missing`], as saved plans have it.
+    pub const SUPERVISOR: &str = "supervisor";
+}
+
 /// A setting that differs, and the file that it is in.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]

@@ -6,13 +6,13 @@ use crate::model::{HostName, InstanceId, Name, ServiceName};
 use serde::{Deserialize, Serialize};
 
 /// What a plan leaves out or puts off, and what its hosts lack.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize)]
 #[must_use = "an unread report hides what the plan does not do"]
 pub struct PlanReport {
     /// The notes.
     pub notes: Vec<Note>,
     /// What instances need of their hosts, and what the hosts have.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
     pub needs: Vec<RequirementCheck>,
 }
 

@@ -1,12 +1,12 @@
 //! One line of the table of host requirements.
 
 use super::Refusal;
-use crate::model::{HostName, RoleId};
-use serde::{Deserialize, Serialize};
+use crate::model::{HostName, RequirementKind, RoleId};
+use serde::Serialize;
 use std::collections::BTreeSet;
 
 /// One requirement, and the hosts with the same result.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub struct RequirementCheck {
     /// Whether it is met.
     pub state: RequirementState,
@@ -21,12 +21,15 @@ pub struct RequirementCheck {
     /// The hosts.
     pub hosts: BTreeSet<HostName>,
     /// Whether es_cluster would provide it if `allow` listed it.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub can_be_allowed: bool,
+    /// What it is about.
+    #[serde(skip)]
+    pub(super) topic: RequirementTopic,
 }
 
 /// Whether a requirement is met.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum RequirementState {
     /// It is missing.
@@ -54,15 +57,57 @@ impl RequirementState {
     }
 }
 
-/// The name of the requirement that a port is free.
+/// What a requirement is about.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum RequirementTopic {
+    /// A port is free. A removed instance of a role may use it.
+    Port {
+        port: u16,
+        used_by: Option<RoleId>,
+    },
+    /// The disk has room.
+    Disk,
+    /// Programs can run below the prefix.
+    ExecutablePrefix,
+    /// Files can be written below the prefix.
+    WritablePrefix,
+    /// A service can change to its user.
+    Setpriv,
+    /// systemd waits for a service that ends.
+    Systemd,
+    /// The user of services exists.
+    User,
+    OpenFiles,
+    LockedMemory,
+    Swap,
+    HugePages,
+    RawSockets,
+    /// A program is installed.
+    Program(String),
+    /// A kernel setting, with a value that meets the requirement.
+    Sysctl(u64),
+}
+
+impl RequirementTopic {
+    /// The topic of a requirement that a module declares.
+    pub(super) fn of(kind: &RequirementKind) -> Self {
+        match kind {
+            RequirementKind::Sysctl { at_least, at_most, .. } => {
+                Self::Sysctl(at_least.or(*at_most).unwrap_or_default())
+            }
+            RequirementKind::OpenFiles(_) => Self::OpenFiles,
+            RequirementKind::LockedMemory => Self::LockedMemory,
+            RequirementKind::NoSwap => Self::Swap,
+            RequirementKind::NoHugePages => Self::HugePages,
+            RequirementKind::Command { name, .. } => Self::Program(name.clone()),
+            RequirementKind::RawSockets => Self::RawSockets,
+        }
+    }
+}
+
+/// The names of the requirements that no module declares, by which they are waived.
 pub(super) const TAKEN: &str = Refusal::PORT_TAKEN;
-/// What a port has that another role uses, before the role.
-pub(super) const USED_BY: &str = "in use by ";
-/// The name of the requirement that the disk has room.
 pub(super) const DISK: &str = Refusal::DISK;
-/// The name of the requirement that programs can run, and files be written, below the prefix.
 pub(super) const PREFIX: &str = "prefix";
-/// The name of the requirement that a service can change to its user.
 pub(super) const SETPRIV: &str = "setpriv";
-/// The name of the requirement that systemd waits for a service that ends.
 pub(super) const SYSTEMD: &str = "systemd";

@@ -1,6 +1,6 @@
 //! What a plan says of a host that lacks something: one sentence, and one way out, for each kind of requirement.
 
-use super::requirement_check::{DISK, PREFIX, RequirementCheck, RequirementState, SETPRIV, SYSTEMD, TAKEN, USED_BY};
+use super::requirement_check::{RequirementCheck, RequirementState, RequirementTopic};
 use crate::model::{HostName, RoleId};
 
 /// What is wrong, and the way out.
@@ -18,11 +18,10 @@ impl RequirementMessage {
     pub(super) fn of(check: &RequirementCheck) -> Self {
         let hosts = check.hosts.iter().map(HostName::as_str).collect::<Vec<_>>().join(", ");
         let needs = needs(check);
-        let (has, wants) = (&check.has, &check.wants);
-        match check.need.as_str() {
-            TAKEN => {
-                let port = wants.trim_end_matches(" free");
-                if let Some(role) = has.strip_prefix(USED_BY) {
+        let (need, has, wants) = (&check.need, &check.has, &check.wants);
+        match &check.topic {
+            RequirementTopic::Port { port, used_by } => {
+                if let Some(role) = used_by {
                     let message =
                         format!("{hosts}: port {port} is in use by {role}, which this plan removes; {needs} it");
                     return Self::new(message, "remove it in a run of its own first, or declare another port");
@@ -30,63 +29,66 @@ impl RequirementMessage {
                 let message = format!("{hosts}: port {port} is already in use; {needs} it");
                 Self::new(message, "find the process with `ss -ltnp` (as root) and end it, or declare another port")
             }
-            DISK => {
+            RequirementTopic::Disk => {
                 let message = format!("{hosts}: the disk of the prefix has {has} free; this plan needs {wants}");
                 Self::new(message, "free some space, or put the prefix on a larger disk")
             }
-            PREFIX if has.ends_with("noexec") => {
+            RequirementTopic::ExecutablePrefix => {
                 let message = format!("{hosts}: the prefix is mounted noexec; {needs} to run programs there");
                 let help = "remount its file system without `noexec` (and in /etc/fstab), or move the prefix";
                 Self::new(message, help)
             }
-            PREFIX => {
+            RequirementTopic::WritablePrefix => {
                 let message = format!("{hosts}: the prefix is mounted read-only; {needs} to write there");
                 Self::new(
                     message,
                     "look for the cause in `dmesg` and remount its file system with `rw`, or move the prefix",
                 )
             }
-            SETPRIV => {
+            RequirementTopic::Setpriv => {
                 let message = format!("{hosts}: `setpriv` is too old; {needs} {wants}");
                 Self::new(message, "install a newer util-linux, or run services as root: no `user` in `cluster`")
             }
-            SYSTEMD => {
+            RequirementTopic::Systemd => {
                 let message =
                     format!("{hosts}: systemd {has} kills a service 90 seconds after its stop; {needs} {wants}");
                 Self::new(message, "install a newer systemd, or write `supervisor \"supervisord\"`")
             }
-            "nofile" => {
+            RequirementTopic::OpenFiles => {
                 let message = format!("{hosts}: a process may open {has} files; {needs} {wants}");
                 Self::new(message, "raise the hard limit of the user (limits.conf, or LimitNOFILE of its unit)")
             }
-            "memlock" => {
+            RequirementTopic::LockedMemory => {
                 let message = format!("{hosts}: the memory that a process may lock is limited; {needs} it unlimited");
                 Self::new(message, "raise the hard limit of the user (limits.conf, or LimitMEMLOCK of its unit)")
             }
-            "swap" => {
+            RequirementTopic::Swap => {
                 let message = format!("{hosts}: swap is on; {needs} it off");
                 Self::new(message, "run `swapoff -a`, and remove swap from /etc/fstab")
             }
-            "huge-pages" => {
+            RequirementTopic::HugePages => {
                 let message = format!("{hosts}: transparent huge pages are set to `always`; {needs} {wants}");
                 Self::new(message, "run `echo madvise > /sys/kernel/mm/transparent_hugepage/enabled`, also at boot")
             }
-            "raw-sockets" => {
+            RequirementTopic::RawSockets => {
                 let message = format!("{hosts}: services may not open raw sockets; {needs} them");
                 Self::new(message, "run services as root: connect as root, and no `user` in `cluster`")
             }
-            need => match need.strip_prefix("command.") {
-                Some(program) => {
-                    let message = format!("{hosts}: `{program}` is not installed; {needs} it");
-                    let help = if check.can_be_allowed {
-                        format!("write `allow \"{need}\"` into `cluster` to have it installed, or install it yourself")
-                    } else {
-                        format!("install the package that has `{program}`")
-                    };
-                    Self { message, help }
-                }
-                None => Self { message: format!("{hosts}: {need} is {has}; {needs} {wants}"), help: set_kernel(check) },
-            },
+            RequirementTopic::User => {
+                Self::new(format!("{hosts}: the user {wants} is {has}"), "create the user, or connect as root")
+            }
+            RequirementTopic::Program(program) => {
+                let message = format!("{hosts}: `{program}` is not installed; {needs} it");
+                let help = if check.can_be_allowed {
+                    format!("write `allow \"{need}\"` into `cluster` to have it installed, or install it yourself")
+                } else {
+                    format!("install the package that has `{program}`")
+                };
+                Self { message, help }
+            }
+            RequirementTopic::Sysctl(value) => {
+                Self { message: format!("{hosts}: {need} is {has}; {needs} {wants}"), help: set_kernel(check, *value) }
+            }
         }
     }
 }
@@ -103,13 +105,11 @@ fn needs(check: &RequirementCheck) -> String {
 }
 
 /// The way out for a kernel setting.
-fn set_kernel(check: &RequirementCheck) -> String {
+fn set_kernel(check: &RequirementCheck, value: u64) -> String {
     let name = &check.need;
     if check.can_be_allowed {
         format!("write `allow \"{name}\"` into `cluster` to have it set and kept, or set it yourself")
     } else {
-        // `at least 262144`
-        let value = check.wants.rsplit(' ').next().unwrap_or_default();
         format!(
             "run `sysctl -w {name}={value}`, and write `{name}={value}` into a file of /etc/sysctl.d for the next boot"
         )

@@ -89,7 +89,7 @@ fn stage_host(
     };
     let mut missing = Vec::new();
     if changes.iter().any(supervisor) {
-        missing.push("supervisor".to_owned());
+        missing.push(Reason::SUPERVISOR.to_owned());
     }
     if changes.iter().any(|change| matches!(change, Change::Boot { .. })) {
         missing.push("what starts at boot".to_owned());

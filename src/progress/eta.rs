@@ -4,7 +4,7 @@ use super::lines::short;
 use crate::apply::{Event, EventKind};
 use crate::history::{Forecast, StepProgress, TimeLeft, about, typical};
 use crate::inventory::Durations;
-use crate::plan::{Plan, StepId};
+use crate::plan::{ActionKind, Plan, StepId};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -17,8 +17,8 @@ pub struct Eta {
     forecast: Forecast,
     /// Durations of earlier runs, replaced by those of this run as soon as it has some.
     durations: Durations,
-    /// How long each action took in this run, by its subject and name.
-    own_times: BTreeMap<(String, String), Vec<Duration>>,
+    /// How long each action took in this run, by its subject and kind.
+    own_times: BTreeMap<(String, ActionKind), Vec<Duration>>,
     /// The steps by their number in the plan.
     steps: Vec<StepTiming>,
     done: usize,
@@ -55,13 +55,13 @@ impl Eta {
                 self.set(step, StepTiming::Done);
             }
             EventKind::ActionEnded { step, subject, action, took } => {
-                let about = about(&step.0, &subject.to_string(), action).to_owned();
-                let times = self.own_times.entry((about.clone(), action.clone())).or_default();
+                let about = about(&step.0, &subject.to_string(), *action).to_owned();
+                let times = self.own_times.entry((about.clone(), *action)).or_default();
                 if times.len() < COUNTED {
                     times.push(*took);
                 }
                 if let Some(typical) = typical(times) {
-                    self.durations.note(about, action.clone(), typical);
+                    self.durations.note(about, action.to_string(), typical);
                 }
             }
             _ => {}
@@ -108,6 +108,7 @@ mod tests {
     use crate::apply::{Event, EventKind, EventSubject};
     use crate::inventory::{Durations, Typical};
     use crate::model::HostName;
+    use crate::plan::ActionKind;
     use crate::plan::{PlanInput, PlanOptions, plan, tests::world};
     use std::time::Duration;
 
@@ -129,7 +130,7 @@ mod tests {
         let (step, subject, took) = (first.id.clone(), EventSubject::Host(host), Duration::from_secs(20));
         let at = |seconds, what| Event { at: Duration::from_secs(seconds), what };
         eta.see(&at(1, EventKind::StepBegan { step: step.clone(), subject: subject.clone() }));
-        let action = "prepare".to_owned();
+        let action = ActionKind::Prepare;
         eta.see(&at(21, EventKind::ActionEnded { step: step.clone(), subject: subject.clone(), action, took }));
         eta.see(&at(21, EventKind::StepEnded { step, subject, took }));
         let line = eta.line(Duration::from_secs(21));

@@ -143,7 +143,7 @@ mod tests {
         let bundle = FailureReport {
             step: StepId("canary db".into()),
             subject: EventSubject::Instance(instance),
-            action: Some("await ready".into()),
+            action: Some(crate::plan::ActionKind::AwaitReady),
             why: "db@node1 is not ready: the process does not run".into(),
             answer: Some("connection refused".into()),
             life: Some("down, the supervisor gave up: exit 1".into()),

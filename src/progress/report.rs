@@ -3,6 +3,7 @@
 use super::lines;
 use crate::apply::{ApplyOutcome, Event, EventKind, EventSubject, FailureReport, RunEnd};
 use crate::model::HostName;
+use crate::plan::ActionKind;
 use crate::render::cases::{Case, CaseResult, report};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -27,7 +28,7 @@ impl RunReport {
             // After a new plan the report begins again.
             EventKind::Began { hosts, .. } => *self = Self { hosts: hosts.clone(), ..Self::default() },
             EventKind::ActionEnded { subject, action, took, .. } => {
-                if let Some(gate) = gate(action) {
+                if let Some(gate) = gate(*action) {
                     self.passed(format!("{subject} {gate}"), *took);
                 }
             }
@@ -47,7 +48,7 @@ impl RunReport {
     }
 
     fn failed(&mut self, bundle: &FailureReport) {
-        let what = bundle.action.as_deref().map_or(bundle.step.0.as_str(), |action| gate(action).unwrap_or(action));
+        let what = bundle.action.map_or(bundle.step.0.as_str(), |action| gate(action).unwrap_or(action.name()));
         let lines = lines::failure(bundle, "").join("\n");
         let (kind, message, help) = ("failed".to_owned(), bundle.why.clone(), bundle.next.clone());
         let verdict = CaseResult::Failed { kind, message, help };
@@ -92,11 +93,11 @@ impl RunReport {
 }
 
 /// The gate of an action; `None` for other actions.
-fn gate(action: &str) -> Option<&'static str> {
+const fn gate(action: ActionKind) -> Option<&'static str> {
     match action {
-        "await ready" => Some("ready"),
-        "await healthy" => Some("healthy"),
-        "soak" => Some("stays healthy"),
+        ActionKind::AwaitReady => Some("ready"),
+        ActionKind::AwaitHealthy => Some("healthy"),
+        ActionKind::Soak => Some("stays healthy"),
         _ => None,
     }
 }

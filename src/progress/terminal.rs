@@ -6,6 +6,7 @@ use super::lines::short;
 use super::plain;
 use crate::apply::{Event, EventKind, EventSubject};
 use crate::inventory::printable;
+use crate::plan::ActionKind;
 use indicatif::{MultiProgress, ProgressBar, ProgressDrawTarget, ProgressStyle};
 use std::collections::BTreeMap;
 use std::io::Write;
@@ -92,7 +93,7 @@ impl LiveLines {
         }
         match &event.what {
             EventKind::StepBegan { step, subject } => self.line(subject, &step.0, true),
-            EventKind::ActionBegan { subject, action, .. } => self.line(subject, action, true),
+            EventKind::ActionBegan { subject, action, .. } => self.line(subject, action.name(), true),
             EventKind::Waiting { subject, what, says, limit, .. } => {
                 let limit = short(*limit);
                 self.line(subject, &format!("until {what}, at most {limit}: {}", printable(says, 60)), false);
@@ -101,7 +102,7 @@ impl LiveLines {
                 self.line(subject, &format!("tries again: {}", printable(why, 60)), false);
             }
             EventKind::StepEnded { subject, .. } => self.remove(subject),
-            EventKind::ActionEnded { subject, action, .. } if matches!(action.as_str(), "await healthy" | "soak") => {
+            EventKind::ActionEnded { subject, action: ActionKind::AwaitHealthy | ActionKind::Soak, .. } => {
                 self.remove(subject);
             }
             EventKind::Ended { .. } => return self.end(),

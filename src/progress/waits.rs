@@ -2,6 +2,7 @@
 
 use super::lines::short;
 use crate::apply::{Event, EventKind, EventSubject};
+use crate::plan::ActionKind;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -27,7 +28,7 @@ impl Waits {
         match &event.what {
             EventKind::ActionBegan { subject, action, .. } => {
                 self.close(subject, event.at);
-                if action == "soak" {
+                if *action == ActionKind::Soak {
                     self.soaking.insert(subject.clone());
                 }
             }
@@ -73,6 +74,7 @@ impl Waits {
 mod tests {
     use super::{Duration, Event, EventKind, EventSubject, Waits};
     use crate::model::ServiceName;
+    use crate::plan::ActionKind;
     use crate::plan::StepId;
 
     fn subject(name: &str) -> EventSubject {
@@ -89,8 +91,8 @@ mod tests {
         at(seconds, EventKind::Waiting { step, subject: subject(name), what: "healthy".into(), says, waited, limit })
     }
 
-    fn began(seconds: u64, name: &str, action: &str) -> Event {
-        at(seconds, EventKind::ActionBegan { step: StepId("s".into()), subject: subject(name), action: action.into() })
+    fn began(seconds: u64, name: &str, action: ActionKind) -> Event {
+        at(seconds, EventKind::ActionBegan { step: StepId("s".into()), subject: subject(name), action })
     }
 
     fn ended(seconds: u64, name: &str) -> Event {
@@ -109,7 +111,7 @@ mod tests {
             ended(61, "a"),
             waiting(62, "quick", 1),
             ended(63, "quick"),
-            began(70, "c", "soak"),
+            began(70, "c", ActionKind::Soak),
             waiting(70, "c", 0),
             ended(600, "c"),
         ];

@@ -27,6 +27,17 @@ pub(super) enum Level {
     Notice,
 }
 
+impl Level {
+    /// Its name in all formats.
+    pub(super) const fn word(self) -> &'static str {
+        match self {
+            Self::Error => "error",
+            Self::Warning => "warning",
+            Self::Notice => "notice",
+        }
+    }
+}
+
 /// One annotation.
 #[derive(Debug, Clone)]
 pub(super) struct Annotation {
@@ -115,12 +126,7 @@ pub(super) fn commands(list: &[Annotation]) -> String {
 
 /// `::error file=cluster.kdl,line=3,title=…::message`.
 fn command(annotation: &Annotation) -> String {
-    let level = match annotation.level {
-        Level::Error => "error",
-        Level::Warning => "warning",
-        Level::Notice => "notice",
-    };
-    let mut text = format!("::{level} ");
+    let mut text = format!("::{} ", annotation.level.word());
     for (key, value) in &annotation.place {
         _ = write!(text, "{key}={},", property(value));
     }

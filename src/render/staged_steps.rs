@@ -101,7 +101,7 @@ impl<'a> StagedSteps<'a> {
 /// Whether the supervisor itself is missing, and not only its boot entry.
 fn lacks_supervisor(step: &Step) -> bool {
     step.reason.iter().any(|reason| match reason {
-        Reason::Missing(missing) => missing.iter().any(|name| name == "supervisor"),
+        Reason::Missing(missing) => missing.iter().any(|name| name == Reason::SUPERVISOR),
         _ => false,
     })
 }

@@ -115,6 +115,11 @@ impl<'a> StepGroup<'a> {
     }
 }
 
+/// A wave as one word for style sheets.
+pub(super) const fn wave_style(wave: Option<Wave>) -> &'static str {
+    if matches!(wave, Some(Wave::Recreate)) { "recreate" } else { wave_name(wave) }
+}
+
 /// A wave in a word or two.
 pub(super) const fn wave_name(wave: Option<Wave>) -> &'static str {
     match wave {

@@ -80,7 +80,7 @@ pub(crate) async fn refused(cluster: &SimCluster, platform: &mut Platform) -> Ve
 async fn would_halt_at_hand_over(cluster: &SimCluster, platform: &Platform) -> bool {
     let Some(applied) = run(&cluster.fork(), &mut platform.clone()).await else { return false };
     let RunEnd::Failed { bundle, .. } = applied.end() else { return false };
-    bundle.step.0.starts_with("hand over") && bundle.action.as_deref() == Some("check safe")
+    bundle.step.0.starts_with("hand over") && bundle.action == Some(es_cluster::plan::ActionKind::CheckSafe)
 }
 
 fn gone(applied: &Applied) -> Vec<(&InstanceId, bool)> {

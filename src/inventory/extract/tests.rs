@@ -23,7 +23,7 @@ fn on_host(rules: &ExtractRules, written: &str, text: &str) -> Option<String> {
     fs::write(generation.join("file"), text).expect("a file");
     let record = format!("{} keyed conf/store/current/file\n", Digest::of(written.as_bytes()));
     fs::write(generation.join("secrets"), record).expect("a record");
-    let arguments: Vec<String> = rules.arguments().iter().map(|word| sh_quote(word).to_string()).collect();
+    let arguments: Vec<String> = rules.arguments().iter().map(|word| sh_quote(word)).collect();
     let script = format!("{OBSERVE_FUNCTIONS}\nextract store declared file {}\nflush\n", arguments.join(" "));
     let mut shell = std::process::Command::new("sh");
     let output = shell.args(["-c", &script]).current_dir(prefix.path()).output().expect("sh");

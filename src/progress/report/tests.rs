@@ -16,9 +16,9 @@ fn instance(name: &str) -> EventSubject {
     EventSubject::Instance(InstanceId::new(RoleId::new("db").expect("a name"), host(name)))
 }
 
-fn ended(at: u64, name: &str, action: &str) -> Event {
+fn ended(at: u64, name: &str, action: ActionKind) -> Event {
     let (step, took) = (StepId(format!("roll db@{name}")), Duration::from_millis(1500));
-    event(at, EventKind::ActionEnded { step, subject: instance(name), action: action.to_owned(), took })
+    event(at, EventKind::ActionEnded { step, subject: instance(name), action, took })
 }
 
 fn seen(end: RunEnd, more: &[Event]) -> String {
@@ -26,7 +26,11 @@ fn seen(end: RunEnd, more: &[Event]) -> String {
     let hosts = ["node1", "node2", "node3"].map(host).to_vec();
     report.see(&event(0, EventKind::Began { run: "r".into(), steps: 3, hosts }));
     let step = StepId("roll db@node1".into());
-    for event in [ended(2, "node1", "stop"), ended(3, "node1", "await ready"), ended(4, "node1", "soak")] {
+    for event in [
+        ended(2, "node1", ActionKind::Stop),
+        ended(3, "node1", ActionKind::AwaitReady),
+        ended(4, "node1", ActionKind::Soak),
+    ] {
         report.see(&event);
     }
     let took = Duration::from_secs(4);
@@ -53,7 +57,7 @@ fn the_test_report_shows_a_failed_gate_with_its_details() {
     let bundle = FailureReport {
         step: StepId("roll db@node2".into()),
         subject: instance("node2"),
-        action: Some("await ready".into()),
+        action: Some(ActionKind::AwaitReady),
         why: "db@node2 was not ready within 30s".into(),
         answer: None,
         life: None,

@@ -51,13 +51,13 @@ impl From<Place> for At {
     }
 }
 
-fn finding(level: &'static str, diag: &Diag) -> Finding {
+fn finding(level: Level, diag: &Diag) -> Finding {
     let related = diag
         .related
         .iter()
         .map(|other| Related { message: related_message(other), place: other.place().map(At::from) });
     Finding {
-        level,
+        level: level.word(),
         code: diag.code.name(),
         message: diag.message.clone(),
         label: diag.label.clone(),
@@ -73,9 +73,9 @@ fn related_message(other: &Diag) -> String {
 }
 
 /// Mistakes and warnings with their levels.
-fn all<'a>(mistakes: &'a [Diag], warnings: &'a [Diag]) -> impl Iterator<Item = (&'static str, &'a Diag)> {
-    let mistakes = mistakes.iter().map(|diag| ("error", diag));
-    mistakes.chain(warnings.iter().map(|diag| ("warning", diag)))
+fn all<'a>(mistakes: &'a [Diag], warnings: &'a [Diag]) -> impl Iterator<Item = (Level, &'a Diag)> {
+    let mistakes = mistakes.iter().map(|diag| (Level::Error, diag));
+    mistakes.chain(warnings.iter().map(|diag| (Level::Warning, diag)))
 }
 
 /// One JSON object: `valid`, and the findings. Diagnostics must have their texts attached.
@@ -93,7 +93,7 @@ pub fn json(mistakes: &[Diag], warnings: &[Diag]) -> String {
 
 /// Annotations at their places. Diagnostics must have their texts attached.
 pub fn github(mistakes: &[Diag], warnings: &[Diag]) -> String {
-    let annotation = |(level, diag): (&str, &Diag)| {
+    let annotation = |(level, diag): (Level, &Diag)| {
         let mut message = diag.message.clone();
         for more in [Some(&diag.label), diag.help.as_ref()].into_iter().flatten().filter(|more| !more.is_empty()) {
             message.push_str("; ");
@@ -108,7 +108,6 @@ pub fn github(mistakes: &[Diag], warnings: &[Diag]) -> String {
             }
             place
         });
-        let level = if level == "error" { Level::Error } else { Level::Warning };
         Annotation { level, title: diag.code.name().to_owned(), message, place }
     };
     commands(&all(mistakes, warnings).map(annotation).collect::<Vec<_>>())

@@ -14,7 +14,7 @@ pub fn sarif(mistakes: &[Diag], warnings: &[Diag], version: &str) -> String {
         .iter()
         .map(|code| json!({ "id": code.name(), "shortDescription": { "text": code.about() } }))
         .collect();
-    let results: Vec<Value> = all(mistakes, warnings).map(|(level, diag)| result(level, diag)).collect();
+    let results: Vec<Value> = all(mistakes, warnings).map(|(level, diag)| result(level.word(), diag)).collect();
     let document = json!({
         "$schema": SCHEMA,
         "version": "2.1.0",

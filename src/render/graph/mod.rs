@@ -8,7 +8,7 @@ mod svg;
 mod text;
 
 use super::fold;
-use super::step_group::{GroupKind, Pace, StepGroup, wave_name};
+use super::step_group::{GroupKind, Pace, StepGroup, wave_name, wave_style};
 use super::step_groups::step_groups;
 use crate::desired::Platform;
 use crate::diff::Change;
@@ -19,6 +19,9 @@ use crate::plan::{GateKind, Plan, Step, Wave};
 use std::collections::BTreeMap;
 
 pub(super) use svg::{GRAPH_CSS, PALETTE_CSS, embedded};
+
+/// The kind of the marks of gates.
+const GATE: &str = "gate";
 
 /// Most waves that a box shows.
 const MOST_WAVES: usize = 7;
@@ -178,12 +181,11 @@ fn node(stage: &Stage, tiers: bool) -> GraphNode {
 fn mark(number: usize, entry: &StepGroup<'_>, several: bool) -> GraphMark {
     let (kind, label) = match entry.kind {
         GroupKind::Roll(wave) => {
-            let name = wave_name(wave);
-            (style_word(name), format!("{name} {}", instances_of_wave(entry, several)))
+            (wave_style(wave), format!("{} {}", wave_name(wave), instances_of_wave(entry, several)))
         }
-        GroupKind::Gate(GateKind::Healthy) => ("gate", "gate: healthy".to_owned()),
-        GroupKind::Gate(GateKind::Converged) => ("gate", "gate: final state".to_owned()),
-        GroupKind::Before => ("gate", entry.head.clone()),
+        GroupKind::Gate(GateKind::Healthy) => (GATE, "gate: healthy".to_owned()),
+        GroupKind::Gate(GateKind::Converged) => (GATE, "gate: final state".to_owned()),
+        GroupKind::Before => (GATE, entry.head.clone()),
         GroupKind::Setting => ("setting", entry.head.clone()),
         GroupKind::Retire | GroupKind::Purge => ("rest", entry.head.clone()),
     };
@@ -192,11 +194,6 @@ fn mark(number: usize, entry: &StepGroup<'_>, several: bool) -> GraphMark {
         _ => entry.notes.join(", "),
     };
     GraphMark { number, kind, label: visible(&label), gates: visible(&gates), no_return: entry.no_return }
-}
-
-/// The name of a wave as one word.
-fn style_word(wave: &'static str) -> &'static str {
-    if wave == "stop all" { "recreate" } else { wave }
 }
 
 /// The instances of a wave, and how many of them change. With a single role only their hosts are named.

@@ -172,7 +172,7 @@ fn marked(svg: &mut String, x: i64, y: i64, width: i64, mark: &GraphMark, links:
     let label = shortened(&mark.label, LONGEST_LABEL);
     _ = write!(svg, "<g class=\"g-mark g-{}{no_return}\" transform=\"translate({x} {y})\">", mark.kind);
     svg.push_str(&tooltip(&mark.label, &label));
-    let radius = if mark.kind == "gate" { MARK / 2 } else { 8 };
+    let radius = if mark.kind == super::GATE { MARK / 2 } else { 8 };
     _ = write!(svg, "<rect width=\"{width}\" height=\"{MARK}\" rx=\"{radius}\"/>");
     _ = write!(svg, "<text class=\"g-number\" x=\"17\" y=\"{}\">{}</text>", MARK / 2 + 4, mark.number);
     let small = below(mark);

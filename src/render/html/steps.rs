@@ -3,7 +3,7 @@
 use super::place::PageFilters;
 use crate::inventory::visible;
 use crate::plan::GateKind;
-use crate::render::step_group::{GroupKind, StepGroup, wave_name};
+use crate::render::step_group::{GroupKind, StepGroup, wave_name, wave_style};
 use serde::Serialize;
 
 /// One entry of the list.
@@ -26,10 +26,7 @@ pub(super) struct ListedStep {
 impl ListedStep {
     pub(super) fn new(number: usize, entry: &StepGroup<'_>, filters: &PageFilters<'_>) -> Self {
         let (kind, wave) = match entry.kind {
-            GroupKind::Roll(wave) => match wave_name(wave) {
-                "stop all" => ("recreate", "stop all"),
-                name => (name, name),
-            },
+            GroupKind::Roll(wave) => (wave_style(wave), wave_name(wave)),
             GroupKind::Gate(GateKind::Healthy | GateKind::Converged) | GroupKind::Before => ("gate", "gate"),
             GroupKind::Setting => ("setting", "setting"),
             GroupKind::Retire => ("retire", "retire"),

@@ -11,7 +11,8 @@
 //!
 //! The library is internal to the two programs: nothing else may rely on it.
 //!
-//! Everything from `config` to `render` is pure: no clock, no network, no async. The feature `io` holds the rest.
+//! Everything from `config` to `render` is pure: no clock, no network, no async. The feature `io` holds the rest,
+//! and `sim` the simulator, which only tests and benchmarks have.
 
 pub mod adopt;
 pub mod check;
@@ -48,7 +49,7 @@ pub mod probe;
 pub mod progress;
 #[cfg(feature = "io")]
 pub mod remote;
-#[cfg(feature = "io")]
+#[cfg(feature = "sim")]
 pub mod sim;
 #[cfg(feature = "io")]
 pub mod supervisor;

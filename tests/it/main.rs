@@ -60,6 +60,7 @@ mod random;
 mod reference;
 mod refusals;
 mod regressions;
+mod released_features;
 mod released_modules;
 mod restarts;
 mod rollback;

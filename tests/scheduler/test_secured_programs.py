@@ -1,4 +1,4 @@
-"""The programs of the scheduler, Curator and ElastAlert on a stand-in for a search service with TLS and a login."""
+"""The programs of the scheduler, Curator, ElastAlert and its server on a stand-in for a secured search service."""
 
 import json
 import shutil
@@ -126,6 +126,21 @@ class Programs(unittest.TestCase):
         (self.folder / "config.yaml").write_text(json.dumps({**config, "use_ssl": False}))
         said = f"127.0.0.1:{service.port} speaks TLS, and is declared without it\n"
         self.assertEqual(self.run_program(*probe), (1, said))
+
+    def test_the_status_of_elastalert_server_finds_the_rules_that_ran(self):
+        service, server = self.start(), SearchService()
+        self.addCleanup(server.close)
+        server.ask = lambda method, url, body: {"rules": ["boom", "idle"]} if url == "/rules" else "its text"
+        service.prepared["/own_status,own/_search"] = {"aggregations": {"names": {"buckets": [{"key": "boom"}]}}}
+        (self.folder / "rules").mkdir()
+        for name in ("boom", "idle"):
+            (self.folder / f"rules/{name}.yaml").write_text("type: any")
+        about = {"url": f"http://127.0.0.1:{server.port}", "index": "own", "fresh": 60, "since": "since"}
+        (self.folder / "rules.json").write_text(json.dumps({**about, "search": service.access}))
+        status, said = self.run_program("elastalert-server/rules.py", "status", ".")
+        self.assertEqual(status, 0, said)
+        late = [problem for problem in json.loads(said)["problems"] if "has not run" in problem]
+        self.assertEqual(late, ["idle has not run in the last 60 s"])
 
 
 if __name__ == "__main__":

@@ -29,6 +29,7 @@ pub mod layout;
 pub mod lock;
 pub mod model;
 pub mod plan;
+pub mod primitives;
 pub mod render;
 pub mod settings;
 pub mod syntax;

@@ -1,10 +1,12 @@
 //! Modules that are read once for many cluster files.
 
-use super::modules::{KnownModule, Library};
-use super::reader::Cx;
-use super::{Files, Loaded, ModuleSearchPath, ModuleWithFiles, Reach, load_module_files, read};
+use super::cluster::reading::{Loaded, Reach, read_cluster};
+use super::module::library::{KnownModule, Library};
+use super::module::search_path::ModuleSearchPath;
+use super::read::Cx;
+use super::{Files, ModuleWithFiles, load_module_files};
 use crate::diag::{Diag, Diagnostics, Sources};
-use crate::model::ModuleName;
+use crate::primitives::ModuleName;
 use std::collections::BTreeMap;
 
 /// The modules of some folders, for a program that loads many cluster files with them. Reading modules takes longer than
@@ -59,7 +61,7 @@ impl KnownModules {
     pub fn load(&self, files: &dyn Files, path: &str) -> (Option<Loaded>, Diagnostics, Sources) {
         let (cx, mut sources) = (Cx::default(), self.sources.clone());
         let library = Library::open(files, &self.folders, &cx).with_known(&self.modules);
-        let loaded = read(files, path, library, &mut sources, Reach::InUse, &cx);
+        let loaded = read_cluster(files, path, library, &mut sources, Reach::InUse, &cx);
         let diagnostics = cx.into_diagnostics();
         (loaded.filter(|_| diagnostics.is_empty()), diagnostics, sources)
     }

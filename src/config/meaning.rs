@@ -1,7 +1,7 @@
 //! What a file says, whatever its layout and its comments are.
 
 use crate::diag::{Code, SourceId};
-use crate::model::Digest;
+use crate::primitives::Digest;
 use crate::syntax;
 use kdl::{KdlDocument, KdlEntry};
 use std::fmt::Write as _;

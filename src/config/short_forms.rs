@@ -1,9 +1,9 @@
 //! Tests of the short forms in modules: named expressions, offenders and fragments.
 
+use super::module::Module;
 use super::{Files, load_module};
 use crate::diag::{Diagnostics, Place, Sources};
 use crate::expr::Context;
-use crate::model::Module;
 use serde_json::json;
 
 /// The module `log`, and the fragment that it may include.
@@ -146,7 +146,7 @@ fn a_failed_none_of_rule_names_the_first_five_matching_rows() {
 #[test]
 fn a_fragment_adds_to_the_sections_of_the_module() {
     let module = module("include \"fragments/shared.kdl\"\nvotes \"quiet\"");
-    let names: Vec<&str> = module.params.keys().map(crate::model::Name::as_str).collect();
+    let names: Vec<&str> = module.params.keys().map(crate::primitives::Name::as_str).collect();
     assert_eq!(names, ["port", "level"]);
     let process = module.process.expect("a process");
     assert_eq!((process.command.len(), process.logs[0].0.as_str()), (1, "/log.log"));

@@ -1,7 +1,7 @@
 //! The functions and filters that modules may use beside minijinja's own; `docs/modules.md` lists them.
 
 use super::bounded;
-use crate::model::{Digest, Version};
+use crate::primitives::{Digest, Version};
 use core::net::{IpAddr, Ipv6Addr};
 use minijinja::value::ValueKind;
 use minijinja::{Environment, Error, ErrorKind, State, Value};

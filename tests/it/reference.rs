@@ -1,7 +1,7 @@
-//! The tables of both languages: the reference is written from them, and the decoders read everything in them.
+//! The tables of both languages: the reference is written from them, and `fixtures/everything` uses all of their rows.
 
 use crate::bad::{Texts, base, load, shown};
-use es_cluster::config::{self, Absent, Called, Spec};
+use es_cluster::config::{self, Absent, Spec};
 use es_cluster::diag::Sources;
 use kdl::{KdlDocument, KdlNode};
 use std::collections::BTreeMap;
@@ -22,47 +22,38 @@ fn text(texts: &Texts, path: &str) -> String {
     String::from_utf8(texts.0[path].clone()).expect("text")
 }
 
-/// The address of a node or a property in the tables.
-type Said = usize;
-
-fn address<T>(said: &'static T) -> Said {
-    std::ptr::from_ref(said).addr()
-}
+/// What a node or a property is, wherever it stands: its name and its meaning.
+type Row = (&'static str, &'static str);
 
 /// Every node and property of the tables, with its path for people.
-fn all(spec: &'static Spec, way: &str, found: &mut BTreeMap<Said, String>) {
-    for child in spec.block.iter().copied() {
-        let (Called::Word(name) | Called::Any(name)) = child.name;
-        let way = format!("{way} {name}");
-        found.insert(address(child), way.clone());
-        // Older words are in the modules of fixtures/bad.
-        for field in child.fields().filter(|field| field.absent != Absent::Older) {
-            let (Called::Word(name) | Called::Any(name)) = field.name;
-            found.insert(address(field), format!("{way} {name}="));
+fn all(spec: &Spec, way: &str, found: &mut BTreeMap<Row, String>) {
+    for child in &spec.block {
+        let way = format!("{way} {}", child.name.shown());
+        found.insert((child.name.shown(), child.about), way.clone());
+        for field in child.fields() {
+            found.insert((field.name.shown(), field.about), format!("{way} {}=", field.name.shown()));
         }
         all(child, &way, found);
     }
 }
 
 /// Takes away the nodes and properties that a text uses.
-fn said(nodes: &[KdlNode], within: &'static Spec, left: &mut BTreeMap<Said, String>) {
+fn said(nodes: &[KdlNode], within: &Spec, left: &mut BTreeMap<Row, String>) {
     for node in nodes {
         let name = node.name().value();
         let spec = within.child(name).unwrap_or_else(|| panic!("`{name}` is not in the tables"));
-        left.remove(&address(spec));
+        left.remove(&(spec.name.shown(), spec.about));
         for property in node.entries().iter().filter_map(|entry| entry.name()) {
-            let of = |called: Called| matches!(called, Called::Word(word) if word == property.value());
-            let field = spec.fields().find(|field| of(field.name));
-            let field = field.or_else(|| spec.fields().find(|field| matches!(field.name, Called::Any(_))));
+            let field = spec.fields().find(|field| field.name.fits(property.value()));
             let field = field.unwrap_or_else(|| panic!("`{name}` has no `{property}` in the tables"));
-            left.remove(&address(field));
+            left.remove(&(field.name.shown(), field.about));
         }
         said(node.children().map_or(&[][..], KdlDocument::nodes), spec, left);
     }
 }
 
 /// The nodes and properties of the tables that no text uses.
-fn left<'a>(spec: &'static Spec, texts: impl IntoIterator<Item = &'a str>) -> Vec<String> {
+fn left<'a>(spec: &Spec, texts: impl IntoIterator<Item = &'a str>) -> Vec<String> {
     let mut left = BTreeMap::new();
     all(spec, "", &mut left);
     for text in texts {
@@ -70,6 +61,24 @@ fn left<'a>(spec: &'static Spec, texts: impl IntoIterator<Item = &'a str>) -> Ve
         said(document.nodes(), spec, &mut left);
     }
     left.into_values().collect()
+}
+
+/// The text in the reference is a doc comment, which the compiler does not ask for inside a declaration.
+#[test]
+fn every_node_value_and_property_says_what_it_means() {
+    fn unexplained(spec: &Spec, way: &str, found: &mut Vec<String>) {
+        let way = format!("{way} {}", spec.name.shown());
+        found.extend(spec.about.is_empty().then(|| way.clone()));
+        let fields = spec.args.iter().chain(spec.fields());
+        let silent = fields.filter(|field| field.about.is_empty() && !matches!(field.absent, Absent::WithoutNode(_)));
+        found.extend(silent.map(|field| format!("{way} {}", field.name.shown())));
+        spec.block.iter().for_each(|child| unexplained(child, &way, found));
+    }
+    let mut found = Vec::new();
+    for (file, top) in config::languages() {
+        unexplained(top, file, &mut found);
+    }
+    assert_eq!(found, Vec::<String>::new());
 }
 
 #[test]

@@ -28,10 +28,7 @@ const WORDS: &[&str] = &["supervisord", "systemd", "heartbeat", "jdk", "schedule
 
 /// Where the probe kind that speaks a protocol is read, told, and carried out: it has the name of who made the protocol.
 const PROTOCOL: &[&str] = &[
-    "src/config/grammar/connection.rs",
-    "src/config/grammar/probe.rs",
     "src/config/module/probe.rs",
-    "src/model/probe.rs",
     "src/probe/exchange.rs",
     "src/probe/given.rs",
     "src/probe/kafka.rs",

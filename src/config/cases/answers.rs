@@ -1,113 +1,217 @@
 //! `answer` and `metadata` in a case.
 
-use super::super::Files;
-use super::super::body::Body;
-use super::super::reader::Node;
-use super::super::report::duplicate;
-use super::super::values::{ExpectedValue, FromKdl, Literal, Raw};
-use super::{read_text, words};
-use crate::diag::{Code, Diag};
-use crate::model::{AnswerContent, CaseAnswer, GivenMetadata, GivenPartition, GivenQuorum};
+use super::scope::{CaseScope, literals, target, values_of};
+use crate::config::read::report::duplicate;
+use crate::config::read::values::{ExpectedValue, FromKdl};
+use crate::config::read::{Child, Kind, Node, Part, all, arg, child, node, of, parts, prop, text};
+use crate::diag::Spanned;
 use serde_json::{Map, Value as Json};
 
 /// Stands for no broker.
 const NO_ID: i64 = -1;
 
-/// The text of an answer. Unlike other texts it can have control characters, such as the `\r\n` of many protocols.
-struct AnswerText(String);
-
-impl FromKdl for AnswerText {
-    const WHAT: &'static str = String::WHAT;
-    fn from_kdl(raw: &Raw<'_>) -> Result<Self, ExpectedValue> {
-        raw.value.as_string().map_or_else(|| String::from_kdl(raw), |text| Ok(text.to_owned())).map(Self)
+node! {
+    /// What instances answer.
+    #[derive(Debug, Clone)]
+    pub struct CaseAnswer(content: Part<AnswerContent, CaseScope>) in CaseScope {
+        /// The answer.
+        content: AnswerContent = content,
+        /// The instances that give it.
+        on: Option<Spanned<String>> = prop("on", target()).optional("all others"),
     }
 }
 
-pub(super) fn read(body: &mut Body<'_>, folder: &str, files: &dyn Files) -> Vec<CaseAnswer> {
-    let with_host = |node: &Node<'_>, content: Option<AnswerContent>| {
-        let on = node.prop::<String>("on");
-        node.finish();
-        Some(CaseAnswer { on, content: content? })
-    };
-    let mut answers: Vec<_> =
-        body.many("answer").iter().filter_map(|node| with_host(node, text(node, folder, files))).collect();
-    answers.extend(body.many("metadata").iter().filter_map(|node| with_host(node, Some(metadata(node)))));
-    answers
+/// All answers of a case.
+pub(super) fn answers() -> Part<Vec<CaseAnswer>, CaseScope> {
+    let metadata = child("metadata", CaseAnswer::parts(metadata().map(AnswerContent::Metadata)))
+        .about("The state of a cluster of brokers: the answer to all probes of their protocol.");
+    all(vec![answer().many(), metadata.many()]).flatten()
 }
 
-fn text(node: &Node<'_>, folder: &str, files: &dyn Files) -> Option<AnswerContent> {
-    let to = node.arg::<String>(0, "a part of the request");
-    let status = node.prop::<i64>("status").map(|status| status.value);
-    let headers = node.body().one("headers").map(|headers| literals(&headers)).unwrap_or_default();
-    let text = match (node.opt_arg::<AnswerText>(1, "the answer"), node.prop::<String>("file")) {
-        (Some(text), Some(file)) => {
-            node.cx.report(duplicate("the answer", file.span, text.span, "keep the text or the file"));
-            None
+/// An answer of one protocol.
+#[derive(Debug, Clone)]
+pub enum AnswerContent {
+    /// To an HTTP request, a line over TCP, or a program.
+    Text {
+        /// A part of the request. Of several answers that fit, the one with the longest part is given.
+        to: String,
+        /// The HTTP status or the exit code; `None`: a success.
+        status: Option<i64>,
+        /// HTTP headers.
+        headers: Map<String, Json>,
+        /// The text, a template over the names of the instance that answers.
+        text: String,
+    },
+    /// To every request of the brokers' protocol.
+    Metadata(GivenMetadata),
+}
+
+fn answer() -> Child<CaseAnswer, CaseScope> {
+    let file = text()
+        .and_then(|name, _, scope: &CaseScope| Some(Spanned::new(scope.files.get(&name.value)?.clone(), name.span)));
+    let written = parts! {
+        /// A part of the request. The answer with the longest part that fits is given.
+        to = arg("REQUEST", text()).called("a part of the request").needed(),
+        /// The answer, over the names of the instance that gives it.
+        own = arg("TEXT", answer_text().spanned()).called("the answer").optional("empty"),
+        /// A file beside the case, in place of the text.
+        file = prop(FILE, file).optional("none"),
+        /// The HTTP status, or the exit code.
+        status = prop("status", of()).optional("200, or 0"),
+        /// HTTP headers.
+        headers = child("headers", literals("NAME").about("Its value.")).or_empty(),
+        => {
+            let twice = own.as_ref().zip(file.as_ref()).map(|(own, file)| (own.span, file.span));
+            let text = own.or(file).map(|text| text.value).unwrap_or_default();
+            (AnswerContent::Text { to, status, headers, text }, twice)
         }
-        (None, Some(file)) => read_text(files, &format!("{folder}/{}", file.value), Some(file.span), node.cx),
-        (text, None) => Some(text.map(|text| text.value.0).unwrap_or_default()),
     };
-    Some(AnswerContent::Text { to: to?.value, status, headers, text: text? })
+    let content = written.and_then(|(content, twice), node, _| match twice {
+        Some((own, file)) => node.cx.fail(duplicate("the answer", file, own, "keep the text or the file")),
+        None => Some(content),
+    });
+    child("answer", CaseAnswer::parts(content)).about("The answer to an `http`, `tcp` or `exec` probe.")
 }
 
-fn metadata(node: &Node<'_>) -> AnswerContent {
-    let mut body = node.body();
-    let brokers = ids(node, "brokers").unwrap_or_default();
-    let differences = words::<String>(&body.many("differences"), "a difference");
-    AnswerContent::Metadata(GivenMetadata {
-        controller: id_or_first(node, "controller", &brokers),
-        partitions: body.many("partition").iter().filter_map(partition).collect(),
-        quorum: body.one("quorum").map(|node| quorum(&node)),
-        apis: body.one("apis").map(|node| literals(&node)).unwrap_or_default(),
-        configs: body.one("configs").map(|node| literals(&node)).unwrap_or_default(),
-        differences: differences.into_iter().map(|text| text.value).collect(),
-        brokers,
+/// Unlike other texts it can have control characters, such as the `\r\n` of many protocols.
+fn answer_text() -> Kind<String, CaseScope> {
+    Kind::new("a template", |raw| {
+        raw.value.as_string().map_or_else(|| String::from_kdl(raw), |text| Ok(text.to_owned()))
     })
 }
 
-fn partition(node: &Node<'_>) -> Option<GivenPartition> {
-    let (topic, number) = (node.arg::<String>(0, "a topic"), node.arg::<i64>(1, "the partition's number"));
-    let replicas = needed_ids(node, "replicas");
-    let in_sync = ids(node, "isr").unwrap_or_else(|| replicas.clone());
-    let leader = id_or_first(node, "leader", &in_sync);
-    let min_in_sync = node.prop::<i64>("min-insync").map_or(1, |minimum| minimum.value);
-    node.finish();
-    Some(GivenPartition { topic: topic?.value, number: number?.value, leader, replicas, in_sync, min_in_sync })
+/// The property of an answer with the name of a file.
+const FILE: &str = "file";
+
+/// The names of the files that the answers of a case have their texts in.
+pub(super) fn answer_files(case: &Node<'_>) -> Vec<Spanned<String>> {
+    let name = |node: &Node<'_>| {
+        let entry = node.prop(FILE)?;
+        Some(Spanned::new(entry.raw.value.as_string()?.to_owned(), entry.span))
+    };
+    answer().nodes(case).iter().filter_map(name).collect()
 }
 
-fn quorum(node: &Node<'_>) -> GivenQuorum {
-    let voters = needed_ids(node, "voters");
-    let [observers, silent, unseen] = ["observers", "silent", "unseen"].map(|name| ids(node, name).unwrap_or_default());
-    let leader = id_or_first(node, "leader", &voters);
-    node.finish();
-    GivenQuorum { leader, voters, observers, silent, unseen }
+/// The state of a cluster of brokers.
+#[derive(Debug, Clone, Default)]
+pub struct GivenMetadata {
+    /// The ids of the registered brokers.
+    pub brokers: Vec<i64>,
+    /// The id of the controller; -1: there is none.
+    pub controller: i64,
+    /// All partitions.
+    pub partitions: Vec<GivenPartition>,
+    /// The quorum of controllers.
+    pub quorum: Option<GivenQuorum>,
+    /// The newest version of each request, by its number.
+    pub apis: Map<String, Json>,
+    /// The configuration of the broker.
+    pub configs: Map<String, Json>,
+    /// What differs from the declared topics or permissions.
+    pub differences: Vec<String>,
 }
 
-/// The properties of a node, whose names the author chooses.
-pub(super) fn literals(node: &Node<'_>) -> Map<String, Json> {
-    let values = node.props::<Literal>().into_iter().map(|(name, value)| (name.value, value.value.0)).collect();
-    node.finish();
-    values
-}
-
-fn id_or_first(node: &Node<'_>, name: &'static str, ids: &[i64]) -> i64 {
-    node.prop::<i64>(name).map(|id| id.value).or(ids.first().copied()).unwrap_or(NO_ID)
-}
-
-fn needed_ids(node: &Node<'_>, name: &'static str) -> Vec<i64> {
-    if !node.has_prop(name) {
-        node.need_prop::<String>(name);
+fn metadata() -> Part<GivenMetadata, CaseScope> {
+    parts! {
+        /// The registered brokers.
+        brokers = prop("brokers", ids()).or_empty("none"),
+        /// The controller; -1: none.
+        controller = prop("controller", of()).optional("the first broker"),
+        /// A partition.
+        partitions = child("partition", partition()).many(),
+        /// The quorum of controllers.
+        quorum = child("quorum", quorum()).optional(),
+        /// The requests that the broker understands.
+        apis = child("apis", literals("KEY").about("The newest version of the request with this number.")).or_empty(),
+        /// The configuration of the broker.
+        configs = child("configs", literals("NAME").about("Its value.")).or_empty(),
+        /// What differs from the declared topics or permissions.
+        differences = values_of("differences", arg("TEXT", text()).about("One difference.")),
+        => {
+            let controller = or_first(controller, &brokers);
+            GivenMetadata { brokers, controller, partitions, quorum, apis, configs, differences }
+        }
     }
-    ids(node, name).unwrap_or_default()
 }
 
-/// A property such as `replicas="1 2 3"`.
-fn ids(node: &Node<'_>, name: &'static str) -> Option<Vec<i64>> {
-    let text = node.prop::<String>(name)?;
-    let ids = text.split([' ', ',']).filter(|id| !id.is_empty()).map(str::parse).collect::<Result<_, _>>();
-    if ids.is_err() {
-        let diag = Diag::at(Code::WrongType, text.span, format!("`{name}` takes ids")).label("expected whole numbers");
-        node.cx.report(diag.help(format!("write {name}=\"1 2 3\"")));
+/// A partition with its replicas.
+#[derive(Debug, Clone)]
+pub struct GivenPartition {
+    /// Its topic.
+    pub topic: String,
+    /// Its number.
+    pub number: i64,
+    /// The id of its leader; -1: there is none.
+    pub leader: i64,
+    /// The brokers with a replica.
+    pub replicas: Vec<i64>,
+    /// Those that are in sync.
+    pub in_sync: Vec<i64>,
+    /// `min.insync.replicas` of its topic.
+    pub min_in_sync: i64,
+}
+
+fn partition() -> Part<GivenPartition, CaseScope> {
+    parts! {
+        /// Its topic.
+        topic = arg("TOPIC", text()).called("a topic").needed(),
+        /// Its number.
+        number = arg("NUMBER", of()).called("the partition's number").needed(),
+        /// The brokers with a replica.
+        replicas = prop("replicas", ids()).needed(),
+        /// Those that are in sync.
+        in_sync = prop("isr", ids()).optional("all replicas"),
+        /// Its leader; -1: none.
+        leader = prop("leader", of()).optional("the first one in sync"),
+        /// `min.insync.replicas` of the topic.
+        min_in_sync = prop("min-insync", of()).or("1"),
+        => {
+            let in_sync = in_sync.unwrap_or_else(|| replicas.clone());
+            GivenPartition { topic, number, leader: or_first(leader, &in_sync), replicas, in_sync, min_in_sync }
+        }
     }
-    ids.ok()
+}
+
+/// A quorum of controllers.
+#[derive(Debug, Clone)]
+pub struct GivenQuorum {
+    /// The id of its leader; -1: there is none.
+    pub leader: i64,
+    /// The ids of its voters.
+    pub voters: Vec<i64>,
+    /// The ids of members without a vote.
+    pub observers: Vec<i64>,
+    /// Members that the leader last heard a minute ago.
+    pub silent: Vec<i64>,
+    /// Members that the leader has never heard.
+    pub unseen: Vec<i64>,
+}
+
+fn quorum() -> Part<GivenQuorum, CaseScope> {
+    parts! {
+        /// The members with a vote.
+        voters = prop("voters", ids()).needed(),
+        /// Its leader; -1: none.
+        leader = prop("leader", of()).optional("the first voter"),
+        /// The members without a vote.
+        observers = prop("observers", ids()).or_empty("none"),
+        /// Members that the leader last heard a minute ago.
+        silent = prop("silent", ids()).or_empty("none"),
+        /// Members that the leader has never heard.
+        unseen = prop("unseen", ids()).or_empty("none"),
+        => GivenQuorum { leader: or_first(leader, &voters), voters, observers, silent, unseen }
+    }
+}
+
+fn or_first(id: Option<i64>, ids: &[i64]) -> i64 {
+    id.or(ids.first().copied()).unwrap_or(NO_ID)
+}
+
+fn ids() -> Kind<Vec<i64>, CaseScope> {
+    const WHAT: &str = "ids separated by blanks";
+    Kind::new(WHAT, |raw| {
+        let text = String::from_kdl(raw)?;
+        let ids = text.split([' ', ',']).filter(|id| !id.is_empty()).map(str::parse).collect::<Result<_, _>>();
+        ids.map_err(|_| ExpectedValue::new(WHAT).help("write whole numbers, such as \"1 2 3\""))
+    })
 }

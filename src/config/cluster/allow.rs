@@ -1,13 +1,15 @@
 //! Checks `allow` of `cluster`: each name must be a requirement of a module in use that es_cluster can set up.
 
-use crate::config::reader::Cx;
-use crate::config::report::suggest;
+use super::platform::Cluster;
+use crate::config::module::{Module, RequirementKind};
+use crate::config::read::Cx;
+use crate::config::read::report::suggest;
 use crate::diag::{Code, Diag};
-use crate::model::{Cluster, Module, ModuleName, RequirementKind};
+use crate::primitives::ModuleName;
 use indexmap::IndexMap;
 use std::sync::Arc;
 
-pub(crate) fn check(cluster: &Cluster, modules: &IndexMap<ModuleName, Arc<Module>>, broken: &[ModuleName], cx: &Cx) {
+pub(super) fn check(cluster: &Cluster, modules: &IndexMap<ModuleName, Arc<Module>>, broken: &[ModuleName], cx: &Cx) {
     // A module with mistakes may have the requirement.
     if !broken.is_empty() {
         return;

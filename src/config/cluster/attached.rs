@@ -1,11 +1,13 @@
 //! Reads the files that parameters of type `file` name. In the roles, the text of a file replaces its path.
 
+use super::includes::FileTree;
+use super::role::Role;
 use crate::config::Files;
-use crate::config::files::{FileTree, utf8};
-use crate::config::modules::Library;
-use crate::config::reader::Cx;
+use crate::config::module::ParamType;
+use crate::config::module::library::Library;
+use crate::config::read::{Cx, utf8};
 use crate::diag::{Code, Diag, Span};
-use crate::model::{ParamType, Role, Value};
+use crate::primitives::{Name, Value};
 use std::collections::BTreeMap;
 
 /// Limit of one file, in bytes. A bundle of all public CA certificates has about 200 KiB.
@@ -14,7 +16,7 @@ const MOST_BYTES: u64 = 512 * 1024;
 const MOST_FILES: usize = 1_000;
 
 /// Replaces paths in the roles by texts. Returns the texts by path, for the digest.
-pub(crate) fn read(
+pub(super) fn read(
     roles: &mut [Role],
     library: &Library<'_>,
     tree: &FileTree,
@@ -24,8 +26,7 @@ pub(crate) fn read(
     let mut texts = BTreeMap::new();
     for role in roles {
         let Some(Some(module)) = library.read.get(&role.module.value) else { continue };
-        let is_file =
-            |name: &crate::model::Name| module.params.get(name).is_some_and(|param| param.kind == ParamType::File);
+        let is_file = |name: &Name| module.params.get(name).is_some_and(|param| param.kind == ParamType::File);
         let values = role.params.iter_mut().chain(role.overrides.values_mut().flat_map(|own| own.iter_mut()));
         for (_, value) in values.filter(|(name, _)| is_file(name)) {
             let Value::Text(target) = &value.value else { continue };

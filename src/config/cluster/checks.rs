@@ -1,40 +1,46 @@
 //! Checks that need the file and the modules together: versions, ports, ids, secrets, required values.
 
+use super::compat::{self, unevaluable};
+use super::conflict::Conflict;
 use super::merge::{node_of_port, params_of, place_of, version_of};
-use super::ports::ports_of;
-use crate::config::reader::Cx;
-use crate::config::report::{quoted, suggest};
+use super::platform::Cluster;
+use super::ports::{failing_conditions, ports_of};
+use super::role::{NamedNode, Role};
+use crate::config::module::{FileSpec, Module, OnChange, param_values};
+use crate::config::read::Cx;
+use crate::config::read::report::{quoted, suggest};
 use crate::diag::{Code, Diag, Span};
-use crate::model::{Cluster, Conflict, HostName, Module, ModuleName, Name, NamedNode, Role, RoleId};
+use crate::primitives::{HostName, ModuleName, Name, RoleId};
 use indexmap::IndexMap;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// Runs all checks. Returns warnings and conflicts. `all_versions`: every line of `versions` was understood, so a
 /// version that it lacks is missing.
-pub(crate) fn check(
+pub(super) fn check(
     cluster: &Cluster,
     modules: &IndexMap<ModuleName, Arc<Module>>,
     broken: &[ModuleName],
     all_versions: bool,
     cx: &Cx,
-) -> super::versions::Checked {
+) -> compat::Checked {
     let whole = |name: &ModuleName| modules.get(name).filter(|_| !broken.contains(name));
     for role in &cluster.roles {
         let Some(module) = whole(&role.module.value) else { continue };
         required(role, module, cx);
         secrets(cluster, role, cx);
-        reload(role, module, cx);
+        reload(module, cx);
     }
-    let ports = ports(cluster, modules);
+    let ports = ports(cluster, modules, cx);
+    super::accept_checks::check(cluster, cx);
     super::ids::check(cluster, modules, cx);
     super::folders::check(cluster, modules, cx);
     super::continued::check(cluster, modules, broken, cx);
     if all_versions {
         supervisor_version(cluster, modules, cx);
-        super::versions::missing(cluster, modules, broken, cx);
+        compat::missing(cluster, modules, broken, cx);
     }
-    let mut checked = super::versions::check(cluster, modules, broken, cx);
+    let mut checked = compat::check(cluster, modules, broken, cx);
     super::keys::check(cluster, modules, broken, &mut checked, cx);
     checked.conflicts.extend(ports);
     checked
@@ -44,7 +50,7 @@ fn supervisor_version(cluster: &Cluster, modules: &IndexMap<ModuleName, Arc<Modu
     let Some(module) = ModuleName::new(cluster.supervisor.as_str()).ok().and_then(|name| modules.get(&name)) else {
         return;
     };
-    if super::versions::needs_version(module) && !cluster.versions.contains_key(&module.name.value) {
+    if compat::needs_version(module) && !cluster.versions.contains_key(&module.name.value) {
         let message = format!("`{}`, which supervises the processes, has no version", module.name.value);
         let diag = Diag::at(Code::Missing, cluster.supervisor.span, message).label("not in `versions`");
         cx.report(diag.help(format!("add a line to `versions`: {} \"…\"", module.name.value)));
@@ -66,7 +72,7 @@ fn required(role: &Role, module: &Module, cx: &Cx) {
             continue;
         }
         let message = format!("`{}` needs the parameter `{name}`", role.id);
-        let what = crate::config::typed::what(&param.kind);
+        let what = param_values::what(&param.kind);
         let diag = Diag::at(Code::Missing, role.span, message)
             .label(format!("`{name}` is not set"))
             .help(format!("add `{name} …` with {what}"))
@@ -99,13 +105,13 @@ fn secrets(cluster: &Cluster, role: &Role, cx: &Cx) {
 }
 
 /// A file with `on-change="reload"` needs a `reload` in `process`.
-fn reload(_role: &Role, module: &Module, cx: &Cx) {
+fn reload(module: &Module, cx: &Cx) {
     let Some(process) =
         module.process.as_ref().filter(|process| process.reload_signal.is_none() && process.reload_command.is_empty())
     else {
         return;
     };
-    let wants = |file: &&crate::model::FileSpec| file.on_change == crate::model::OnChange::Reload;
+    let wants = |file: &&FileSpec| file.on_change == OnChange::Reload;
     if let Some(file) = module.files.iter().find(wants) {
         let message = format!("`{}` has on-change=\"reload\", but `process` has no `reload`", file.path.0.value);
         let program = process.command.first().map(|word| word.0.span);
@@ -141,7 +147,7 @@ struct Clash<'a> {
 }
 
 /// Finds ports that two instances on a host, or two parameters of an instance, both use.
-fn ports(cluster: &Cluster, modules: &IndexMap<ModuleName, Arc<Module>>) -> Vec<Conflict> {
+fn ports(cluster: &Cluster, modules: &IndexMap<ModuleName, Arc<Module>>, cx: &Cx) -> Vec<Conflict> {
     let mut on_host: BTreeMap<&HostName, Vec<&Role>> = BTreeMap::new();
     for role in &cluster.roles {
         for host in &role.hosts {
@@ -158,7 +164,15 @@ fn ports(cluster: &Cluster, modules: &IndexMap<ModuleName, Arc<Module>>) -> Vec<
             let Some(module) = modules.get(&role.module.value) else { continue };
             let own = Some(host).filter(|host| role.overrides.contains_key(*host));
             let ports = of_roles.entry((&role.id, own)).or_insert_with(|| {
-                ports_of(module, &params_of(role, Some(host), module), version_of(cluster, role, &module.name.value))
+                let params = params_of(role, Some(host), module);
+                let version = version_of(cluster, role, &module.name.value);
+                // Without its version, or after another mistake, a condition may lack a value for that reason.
+                if cx.count() == 0 && (version.is_some() || !compat::needs_version(module)) {
+                    for (when, error) in failing_conditions(module, &params, version) {
+                        cx.report(unevaluable(when, &error, format!("for `{}@{host}`", role.id)));
+                    }
+                }
+                ports_of(module, &params, version)
             });
             for (param, number) in &*ports {
                 let span = place_of(role, host, param);

@@ -3,15 +3,18 @@
 //! Its roles and services keep the names that the other's had. So on the hosts they are the same instances, with the same
 //! folders, and the change is an upgrade.
 
-use crate::config::reader::Cx;
-use crate::config::report::quoted;
+use super::platform::Cluster;
+use super::versions::VersionSpec;
+use crate::config::module::Module;
+use crate::config::read::Cx;
+use crate::config::read::report::quoted;
 use crate::diag::{Code, Diag};
-use crate::model::{Cluster, Module, ModuleName, VersionSpec};
+use crate::primitives::ModuleName;
 use indexmap::IndexMap;
 use std::sync::Arc;
 
 /// The first part of the names of a module's roles and services.
-pub(crate) fn name_on_hosts<'a>(
+pub(super) fn name_on_hosts<'a>(
     module: &'a ModuleName,
     versions: &'a IndexMap<ModuleName, VersionSpec>,
 ) -> &'a ModuleName {
@@ -20,7 +23,7 @@ pub(crate) fn name_on_hosts<'a>(
 }
 
 /// Reports software that can't continue the named one, and roles that still use that.
-pub(crate) fn check(cluster: &Cluster, modules: &IndexMap<ModuleName, Arc<Module>>, broken: &[ModuleName], cx: &Cx) {
+pub(super) fn check(cluster: &Cluster, modules: &IndexMap<ModuleName, Arc<Module>>, broken: &[ModuleName], cx: &Cx) {
     for (name, spec) in &cluster.versions {
         let Some(continued) = &spec.continues else { continue };
         let Some(module) = modules.get(name).filter(|_| !broken.contains(name)) else { continue };

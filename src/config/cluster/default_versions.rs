@@ -1,15 +1,19 @@
 //! Versions that `cluster.kdl` may leave out: of the supervisor, and of software that other modules require. The newest
 //! tested one that fits all of them is used, or else each role gets the newest one that fits it.
 
+use super::compat::{accepts, needs_version};
 use super::merge::version_of;
-use super::versions::{accepts, needs_version};
+use super::platform::Cluster;
+use super::role::Role;
+use super::versions::VersionSpec;
+use crate::config::module::Module;
 use crate::diag::{Span, Spanned};
-use crate::model::{Cluster, Module, ModuleName, Role, Version, VersionSpec};
+use crate::primitives::{ModuleName, Version};
 use indexmap::IndexMap;
 use std::sync::Arc;
 
 /// Adds them to the declared versions. Where no tested version fits, the version stays missing.
-pub(crate) fn add(cluster: &mut Cluster, modules: &IndexMap<ModuleName, Arc<Module>>) {
+pub(super) fn add(cluster: &mut Cluster, modules: &IndexMap<ModuleName, Arc<Module>>) {
     let (mut defaults, mut of_roles) = (Vec::new(), Vec::new());
     for (name, module) in modules {
         if cluster.versions.contains_key(name) || !needs_version(module) {

@@ -1,56 +1,72 @@
 //! `data` and `log` in a role: folders on the disks of its hosts. No two instances share one.
 
-use crate::config::reader::{Cx, Node};
-use crate::config::report::duplicate;
-use crate::config::scalars;
-use crate::config::scalars::Path;
+use super::hosts::{HostSpec, TransportKind};
+use super::platform::Cluster;
+use super::role::{Role, RoleFolders};
+use super::role_scope::RoleScope;
+use crate::config::module::Module;
+use crate::config::read::values::safe_path;
+use crate::config::read::{Cx, Node, Part, arg, of, parts, path, prop};
 use crate::diag::{Code, Diag, Span, Spanned};
-use crate::model::{Cluster, HostSpec, Module, ModuleName, Role, RoleFolders, TransportKind, Value};
+use crate::primitives::{ModuleName, Value};
 use indexmap::IndexMap;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// Words in a role. If the module has a parameter with the same name, the word means the parameter.
-pub(crate) const DATA: &str = "data";
-pub(crate) const LOG: &str = "log";
-
 /// Whether a role can use this folder: its path must be absolute, without blanks or quotes.
 pub fn is_folder(path: &str) -> bool {
-    scalars::path(path).is_ok()
+    safe_path(path).is_ok()
 }
 
-/// Reads `data "/data1/es" "/data2/es"` or `log "/var/log/es"`.
-pub(crate) fn read(node: &Node<'_>, module: &Module, folders: &mut RoleFolders, places: &mut IndexMap<String, Span>) {
-    let mut paths = node.args::<Path>(0, "a folder").into_iter().map(|path| path.map(|path| path.0));
-    if node.name() == LOG {
-        folders.log = paths.next();
-    } else {
-        folders.data = paths.by_ref().take(module.folders.most as usize).collect();
-        folders.on_root = node.prop::<bool>("mount").is_some_and(|mount| !mount.value);
-        let copy = node.prop::<bool>("copy").filter(|copy| !copy.value);
-        if let Some(copy) = copy.as_ref().filter(|_| !module.folders.refills) {
-            let message = format!("`{}` can't refill an empty data folder from other instances", module.name.value);
-            let diag = Diag::at(Code::WrongType, copy.span, message).label("its data would be lost");
-            node.cx.report(diag.help("remove `copy=#false`: the data is then copied"));
-        }
-        folders.refill = copy.is_some();
+/// The content of `data "/data1/es" "/data2/es"`.
+pub(super) fn data_folders() -> Part<RoleFolders, RoleScope> {
+    let folders = parts! {
+        /// A folder on a disk of the host; several if the module supports it.
+        data = arg("FOLDER", path().spanned()).called("a folder").several(),
+        /// With `#false` the folder may be on the root file system.
+        is_mounted = prop("mount", of::<bool, _>()).or("#true"),
+        /// With `#false` a new folder starts empty, and the other instances of the service fill it.
+        is_copied = prop("copy", of().and_then(copies_or_refills)).or("#true"),
+        => RoleFolders { data, log: None, on_root: !is_mounted, refill: !is_copied }
+    };
+    folders.and_then(|mut folders, node, scope| {
+        let module = scope.module.as_ref()?;
+        check_number(module.folders.most, &mut folders.data, node, module);
+        Some(folders)
+    })
+}
+
+/// The content of `log "/var/log/es"`.
+pub(super) fn log_folder() -> Part<Spanned<String>, RoleScope> {
+    let folders = arg("FOLDER", path().spanned()).called("a folder").several();
+    folders.about("A folder on a disk of the host; only one.").and_then(|mut folders, node, scope: &RoleScope| {
+        check_number(1, &mut folders, node, scope.module.as_ref()?);
+        folders.pop()
+    })
+}
+
+fn copies_or_refills(copy: Spanned<bool>, cx: &Cx, scope: &RoleScope) -> Option<bool> {
+    let module = scope.module.as_ref()?;
+    if copy.value || module.folders.refills {
+        return Some(copy.value);
     }
-    if let Some(more) = paths.next() {
-        let most = if node.name() == LOG { 1 } else { module.folders.most };
+    let message = format!("`{}` can't refill an empty data folder from other instances", module.name);
+    let diag = Diag::at(Code::WrongType, copy.span, message).label("its data would be lost");
+    cx.fail(diag.help("remove `copy=#false`: the data is then copied"))
+}
+
+/// Reports a node without a folder, and takes away those after the first `most`.
+fn check_number(most: u32, folders: &mut Vec<Spanned<String>>, node: &Node<'_>, module: &Module) {
+    if node.values().next().is_none() {
+        let diag = Diag::at(Code::Missing, node.span(), format!("`{}` names no folder", node.name()));
+        node.cx.report(diag.label("expected a path").help(format!("write {} \"/data1/{}\"", node.name(), module.name)));
+    }
+    if let Some(more) = folders.get(most as usize) {
         let what = if most == 1 { "one folder".to_owned() } else { format!("at most {most} folders") };
-        let message = format!("`{}` of `{}` takes {what}", node.name(), module.name.value);
+        let message = format!("`{}` of `{}` takes {what}", node.name(), module.name);
         node.cx.report(Diag::at(Code::WrongType, more.span, message).label("one too many").help("remove it"));
     }
-    if node.arg_count() == 0 {
-        let message = format!("`{}` names no folder", node.name());
-        let help = format!("write {} \"/data1/{}\"", node.name(), module.name.value);
-        node.cx.report(Diag::at(Code::Missing, node.span(), message).label("expected a path").help(help));
-    }
-    node.finish();
-    if let Some(first) = places.insert(node.name().to_owned(), node.span()) {
-        let what = format!("`{}`", node.name());
-        node.cx.report(duplicate(&what, node.span(), first, "write all folders on one line"));
-    }
+    folders.truncate(most as usize);
 }
 
 /// A folder of one instance.
@@ -71,7 +87,7 @@ fn overlap(one: &str, other: &str) -> bool {
 }
 
 /// Checks the folders of all instances.
-pub(crate) fn check(cluster: &Cluster, modules: &IndexMap<ModuleName, Arc<Module>>, cx: &Cx) {
+pub(super) fn check(cluster: &Cluster, modules: &IndexMap<ModuleName, Arc<Module>>, cx: &Cx) {
     // Sandbox hosts share the disks of this machine.
     let mut machines: BTreeMap<&str, Vec<InstanceFolder>> = BTreeMap::new();
     for role in &cluster.roles {

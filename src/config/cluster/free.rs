@@ -1,96 +1,107 @@
 //! `config { … }` of a role: settings that the module does not name, for the service's own file.
 
-use crate::config::reader::Node;
-use crate::config::report::duplicate;
-use crate::config::values::{Free, FromKdl};
+use crate::config::module::{FileFormat, FreeEntry, Module};
+use crate::config::read::report::duplicate;
+use crate::config::read::values::FromKdl;
+use crate::config::read::{Cx, Node, Part, any_child, arg, child, flag, name, node, of, parts, prop};
 use crate::diag::{Code, Diag, Span, Spanned};
-use crate::model::{FileFormat, FreeEntry, Module, Name, SecretRef, Value};
+use crate::primitives::{Name, SecretRef, Value};
 use indexmap::IndexMap;
+use std::sync::LazyLock;
 
-/// Reads a block. `places` has the keys that earlier blocks set for the same hosts.
-pub(crate) fn read(
-    node: &Node<'_>,
-    module: Option<&Module>,
-    places: &mut IndexMap<String, Span>,
-    entries: &mut Vec<FreeEntry>,
-) {
-    let children = node.children();
-    node.finish();
-    if let Some(module) = module.filter(|module| module.free_config.is_none()) {
-        let message = format!("`{}` takes no free `config`", module.name);
-        let help = "the module names no file for it (`config file=… format=…`): use its parameters";
-        node.cx.report(Diag::at(Code::UnknownName, node.name_span(), message).label("not supported").help(help));
-        return;
-    }
-    let format = module.and_then(|module| module.free_config.as_ref()).map(|free| free.format);
-    for child in children {
-        let Some(value) = value(&child) else { continue };
-        let key = Spanned::new(child.name().to_owned(), child.name_span());
-        if let Some(first) = places.get(&key.value).filter(|_| format != Some(FileFormat::KeyValue)) {
-            let what = format!("the key `{}`", key.value);
-            child.cx.report(duplicate(&what, key.span, *first, "keep one of them"));
-            continue;
-        }
-        places.insert(key.value.clone(), key.span);
-        entries.push(FreeEntry { key, value, host: None });
+/// The name of an element of a list.
+const ELEMENT: &str = "-";
+
+node! {
+    /// A setting, an element of a list or a name of a map, without its block.
+    struct SettingNode in () {
+        /// Its value; several make a list.
+        values: Vec<Value> = arg("VALUE", of()).several(),
+        /// The secret that supplies the last value.
+        secret: Option<Name> = prop("secret", name().is("the name of a declared secret")).optional("none"),
+        /// Write a list, even with one value or none.
+        is_list: bool = flag("list"),
     }
 }
 
-/// The value of a setting: the arguments of its node, or the list or map in its block.
-fn value(node: &Node<'_>) -> Option<Value> {
-    let name = format!("`{}`", node.name());
-    let given = node.arg_count() + usize::from(node.has_prop("secret"));
-    let mut values: Vec<Value> = node.args::<Free>(0, &name).into_iter().map(|free| free.value.0).collect();
-    let secret = node.prop::<Name>("secret");
-    values.extend(secret.map(|secret| Value::Secret(SecretRef(secret.value.to_string()))));
-    let is_list = node.flag("list");
-    if node.has_block() {
-        let block = block(node);
-        node.finish();
-        if given > 0 || is_list {
-            let diag = Diag::at(Code::WrongType, node.name_span(), format!("{name} has a value and a block"));
-            node.cx.report(diag.label("two values").help("keep one of them; a block is a list (`-`) or a map"));
-            return None;
+/// A setting. Lists and maps nest to any depth, so their nodes are read as settings too. The table shows two levels.
+static SETTING: LazyLock<Part<Value, ()>> = LazyLock::new(|| {
+    let names =
+        || any_child("NAME", SettingNode::parts()).many().about("A name of a map, in the lists and maps of its file.");
+    let element = parts! { own = SettingNode::parts(), names = names(), => (own, names) };
+    let elements =
+        child(ELEMENT, element).many().about("An element of a list, if one of them is a secret, a list or a map.");
+    let setting =
+        parts! { own = SettingNode::parts(), _elements = elements.listed(), _names = names().listed(), => own };
+    setting.and_then(|setting, node, ()| setting.value(node))
+});
+
+/// The block of `config`.
+pub(super) fn free_entries<S: 'static>() -> Part<Vec<FreeEntry>, S> {
+    let entry = Part::new(SETTING.table.clone(), |node, _: &S| {
+        let key = Spanned::new(node.name().to_owned(), node.name_span());
+        Some(FreeEntry { key, value: SETTING.read(node, &())?, host: None })
+    });
+    let about =
+        "A setting; dots separate the parts of its name. Repeat the node for a directive that the file repeats.";
+    any_child("KEY", entry).many().about(about)
+}
+
+/// Reports keys that are set twice for the same hosts, unless the module's file repeats its directives.
+pub(super) fn check_keys<'a>(entries: impl Iterator<Item = &'a FreeEntry>, module: Option<&Module>, cx: &Cx) {
+    if module.and_then(|module| module.free_config.as_ref()).is_some_and(|free| free.format == FileFormat::KeyValue) {
+        return;
+    }
+    let mut places: IndexMap<&str, Span> = IndexMap::new();
+    for FreeEntry { key, .. } in entries {
+        let first = *places.entry(key).or_insert(key.span);
+        if first != key.span {
+            cx.report(duplicate(&format!("the key `{key}`"), key.span, first, "keep one of them"));
         }
-        return block;
     }
-    node.finish();
-    if given == 0 && !is_list {
-        let diag = Diag::at(Code::Missing, node.span(), format!("{name} has no value"));
-        node.cx.report(diag.label("expected a value").help(format!("write {} after the name", Free::WHAT)));
-        return None;
-    }
-    match values.len() {
-        count if count != given => None,
-        1 if !is_list => values.pop(),
-        _ => Some(Value::List(values)),
+}
+
+impl SettingNode {
+    /// The values of the node, or the list or map in its block.
+    fn value(mut self, node: &Node<'_>) -> Option<Value> {
+        let has_value = node.values().next().is_some() || node.has_prop("secret") || self.is_list;
+        self.values.extend(self.secret.map(|secret| Value::Secret(SecretRef(secret.to_string()))));
+        match (has_value, node.has_block()) {
+            (true, false) if self.values.len() == 1 && !self.is_list => self.values.pop(),
+            (true, false) => Some(Value::List(self.values)),
+            (false, true) => block(node),
+            (true, true) => {
+                let message = format!("`{}` has a value and a block", node.name());
+                let diag = Diag::at(Code::WrongType, node.name_span(), message).label("two values");
+                node.cx.fail(diag.help("keep one of them; a block is a list (`-`) or a map"))
+            }
+            (false, false) => {
+                let diag = Diag::at(Code::Missing, node.span(), format!("`{}` has no value", node.name()));
+                node.cx.fail(diag.label("expected a value").help(format!("write {} after the name", Value::WHAT)))
+            }
+        }
     }
 }
 
 /// `{ - 1; - 2; }` is a list, `{ a 1; b 2; }` a map.
 fn block(node: &Node<'_>) -> Option<Value> {
     let children = node.children();
-    let elements = children.iter().filter(|child| child.name() == "-").count();
-    if elements > 0 && elements == children.len() {
-        return children.iter().map(value).collect::<Option<Vec<Value>>>().map(Value::List);
+    if !children.is_empty() && children.iter().all(|child| child.name() == ELEMENT) {
+        return children.iter().map(|child| SETTING.read_whole(child, &())).collect::<Option<_>>().map(Value::List);
     }
     let mut places: IndexMap<&str, Span> = IndexMap::new();
     let mut map = IndexMap::new();
     for child in &children {
-        if child.name() == "-" {
-            let diag =
-                Diag::at(Code::WrongType, child.name_span(), format!("`{}` is both a list and a map", node.name()));
-            child.cx.report(
-                diag.label("an element of a list").help("write `- VALUE` for each element, or a name for each value"),
-            );
-            return None;
+        if child.name() == ELEMENT {
+            let message = format!("`{}` is both a list and a map", node.name());
+            let diag = Diag::at(Code::WrongType, child.name_span(), message).label("an element of a list");
+            return node.cx.fail(diag.help("write `- VALUE` for each element, or a name for each value"));
         }
         if let Some(first) = places.insert(child.name(), child.name_span()) {
             let what = format!("the key `{}`", child.name());
-            child.cx.report(duplicate(&what, child.name_span(), first, "keep one of them"));
-            return None;
+            return node.cx.fail(duplicate(&what, child.name_span(), first, "keep one of them"));
         }
-        map.insert(child.name().to_owned(), value(child)?);
+        map.insert(child.name().to_owned(), SETTING.read_whole(child, &())?);
     }
     Some(Value::Map(map))
 }

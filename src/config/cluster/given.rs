@@ -1,10 +1,12 @@
 //! Reads the operator's files that parameters of type `files` name. A plan depends on their content.
 
+use super::includes::FileTree;
+use super::role::Role;
 use crate::config::Files;
-use crate::config::files::{FileTree, utf8};
-use crate::config::reader::Cx;
+use crate::config::module::{Module, ParamType};
+use crate::config::read::{Cx, utf8};
 use crate::diag::{Code, Diag, Spanned};
-use crate::model::{Module, ModuleName, Name, ParamType, Role, Value};
+use crate::primitives::{ModuleName, Name, Value};
 use indexmap::IndexMap;
 use std::sync::Arc;
 
@@ -15,7 +17,7 @@ const MOST_FILES: usize = 200;
 
 /// In every parameter of type `files`, replaces the paths by the texts, by file name. Returns what was read, for the
 /// digest.
-pub(crate) fn read(
+pub(super) fn read(
     files: &dyn Files,
     tree: &FileTree,
     roles: &mut [Role],

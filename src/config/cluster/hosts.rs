@@ -1,55 +1,132 @@
-//! The section `hosts`, and the selectors that pick from it.
+//! `hosts`: the machines.
 
-use super::ssh::ssh;
-use crate::config::body::Body;
-use crate::config::range::{self, MOST_HOSTS};
-use crate::config::reader::{Cx, Node};
-use crate::config::report::{duplicate, listed, quoted, shown, suggest};
-use crate::config::scalars::Path;
-use crate::config::values::{ExpectedValue, FromKdl, Raw};
-use crate::diag::{Code, Diag, Span, Spanned, nearest};
-use crate::model::{HostName, HostSpec, SshOptions, TransportKind};
+use super::ssh::SshOptions;
+use crate::config::read::range::{self, MOST_HOSTS};
+use crate::config::read::report::{duplicate, quoted, shown};
+use crate::config::read::values::{ExpectedValue, FromKdl};
+use crate::config::read::{
+    Cx, Part, any_child, child, node, node_name, of, one_of, parts, path, prop, props, span, text,
+};
+use crate::diag::{Code, Diag, Span, Spanned};
+use crate::primitives::HostName;
 use core::net::IpAddr;
 use indexmap::IndexMap;
+
+node! {
+    /// A host, or a range of them, as it is written.
+    pub(super) struct HostNode in () {
+        name: Spanned<String> = node_name(),
+        /// The address that services bind, and that es_cluster connects to.
+        address: Spanned<String> = prop("address", text().is(ADDRESS).spanned()).needed(),
+        /// The id of its instances.
+        number: Option<Spanned<u32>> = prop("number", of().spanned()).optional("the number at the end of its name"),
+        /// The folder for all files of es_cluster.
+        prefix: Option<Spanned<String>> =
+            prop("prefix", path().spanned()).optional("that of `cluster`; a sandbox host has its own"),
+        /// `local`: a sandbox host on this machine, with a loopback address of its own.
+        transport: TransportKind =
+            prop("transport", one_of(&[("ssh", TransportKind::Ssh), ("local", TransportKind::Local)])).or("ssh"),
+        /// A label for selectors: `on="label:disk=ssd"`.
+        labels: IndexMap<String, String> = labels(),
+        /// How to connect to this host. The `ssh` of `cluster`, then `~/.ssh/config`, supply the rest.
+        ssh: Option<Spanned<SshOptions>> = child("ssh", parts! {
+            options = SshOptions::parts(),
+            span = span(),
+            => Spanned::new(options, span)
+        }).optional(),
+        span: Span = span(),
+    }
+}
+
+const ADDRESS: &str = "an address such as \"10.0.0.1\", or a range of them such as \"10.0.0.[1-3]\"";
+
+/// The nodes in all sections `hosts`; `None` for one with a mistake.
+pub(super) fn hosts_section() -> Part<Vec<Option<HostNode>>, ()> {
+    let hosts = any_child("HOST", HostNode::parts().or_none()).many();
+    child("hosts", hosts.about("A host, or a range of them: `\"node[1-3]\"`.")).many().flatten().about("The machines.")
+}
+
+fn labels() -> Part<IndexMap<String, String>, ()> {
+    // A selector must be able to name it.
+    let word = text().restricted("a word without blanks or commas", "join its parts with `-`", |word| {
+        !word.is_empty() && !word.contains(|c: char| c == ',' || c.is_whitespace())
+    });
+    child("label", props("KEY", word).about("The label's value.")).many().and_then(|nodes, host, ()| {
+        let mut labels: IndexMap<String, Spanned<String>> = IndexMap::new();
+        for pairs in nodes {
+            // A label that is given twice in one node is already reported.
+            for (key, first) in pairs.iter().filter_map(|(key, _)| Some((key, labels.get(&key.value)?))) {
+                host.cx.report(duplicate(&format!("the label `{key}`"), key.span, first.span, "keep one of them"));
+            }
+            labels.extend(pairs.into_iter().map(|(key, value)| (key.value, Spanned::new(value, key.span))));
+        }
+        Some(labels.into_iter().map(|(key, value)| (key, value.value)).collect())
+    })
+}
+
+/// One host of a node, with its defaults applied.
+#[derive(Debug, Clone)]
+pub struct HostSpec {
+    /// Its name.
+    pub name: Spanned<HostName>,
+    /// Address that services bind and peers connect to.
+    pub address: Spanned<String>,
+    /// How it is reached.
+    pub transport: TransportKind,
+    /// Its own SSH options.
+    pub ssh: SshOptions,
+    /// Its own prefix, when it differs from the cluster's.
+    pub prefix: Option<String>,
+    /// Labels for selectors.
+    pub labels: IndexMap<String, String>,
+    /// The number in its own name (`node7` → 7).
+    pub number: Option<u32>,
+}
+
+/// How a host is reached.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum TransportKind {
+    /// Over SSH.
+    Ssh,
+    /// On this machine: a sandbox host.
+    Local,
+}
 
 /// The hosts of the file.
 #[derive(Debug, Default)]
 pub(crate) struct Hosts {
-    pub(crate) all: IndexMap<HostName, HostSpec>,
+    pub(super) all: IndexMap<HostName, HostSpec>,
     /// Every host was understood, so a name that `all` lacks does not exist.
-    pub(crate) whole: bool,
+    pub(super) whole: bool,
 }
 
 impl Hosts {
-    /// Reads the section. `cluster` is the cluster's name, for the folders of sandbox hosts.
-    pub(crate) fn read(sections: &[Node<'_>], cluster: &str) -> Self {
-        let mut hosts = Self { all: IndexMap::new(), whole: true };
-        let mut addresses = Addresses::new();
-        let mut folders = Addresses::new();
-        for node in sections.iter().flat_map(Node::children) {
-            let declared = expanded(&node, cluster);
+    /// Expands the nodes. `cluster` is the cluster's name, for the folders of sandbox hosts.
+    pub(super) fn new(nodes: Vec<Option<HostNode>>, cluster: &str, cx: &Cx) -> Self {
+        let mut hosts = Self { all: IndexMap::new(), whole: nodes.iter().all(Option::is_some) };
+        let (mut addresses, mut folders) = (Addresses::new(), Addresses::new());
+        for node in nodes.into_iter().flatten() {
+            let declared = node.expanded(cluster, cx);
             hosts.whole &= declared.is_some();
             let declared = declared.unwrap_or_default();
             for host in declared.iter().filter(|host| host.transport == TransportKind::Local) {
-                same_folder(host, &mut folders, &node);
+                same_folder(host, &mut folders, &node, cx);
             }
-            if !hosts.add(declared, &node, &mut addresses) {
+            if !hosts.add(declared, &node, &mut addresses, cx) {
                 break;
             }
-            node.finish();
         }
-        sections.iter().for_each(Node::finish);
         hosts
     }
 
     /// Adds the hosts of a node. Returns false at the limit of hosts.
-    fn add(&mut self, declared: Vec<HostSpec>, node: &Node<'_>, addresses: &mut Addresses) -> bool {
+    fn add(&mut self, declared: Vec<HostSpec>, node: &HostNode, addresses: &mut Addresses, cx: &Cx) -> bool {
         let mut twice: IndexMap<Span, Vec<String>> = IndexMap::new();
         for host in declared {
             if self.all.len() >= MOST_HOSTS {
-                let diag = Diag::at(Code::BadRange, node.span(), format!("more than {MOST_HOSTS} hosts"));
+                let diag = Diag::at(Code::BadRange, node.span, format!("more than {MOST_HOSTS} hosts"));
                 let help = "one file declares one cluster; split it into several clusters";
-                node.cx.report(diag.label("one too many").help(help));
+                cx.report(diag.label("one too many").help(help));
                 self.whole = false;
                 return false;
             }
@@ -58,7 +135,7 @@ impl Hosts {
                 continue;
             }
             if let Some(first) = addresses.get(host.address.as_str()) {
-                node.cx.report(same_address(&host, first));
+                cx.report(same_address(&host, first));
             }
             addresses.insert(host.address.value.clone(), Spanned::new(host.name.value.clone(), host.address.span));
             self.all.insert(host.name.value.clone(), host);
@@ -67,27 +144,27 @@ impl Hosts {
             let names: Vec<&str> = names.iter().map(String::as_str).collect();
             let what = if names.len() == 1 { "the host" } else { "each of the hosts" };
             let help = "declare each host once, alone or in a range";
-            node.cx.report(duplicate(&format!("{what} {}", quoted(&names)), node.name_span(), first, help));
+            cx.report(duplicate(&format!("{what} {}", quoted(&names)), node.name.span, first, help));
         }
         true
     }
 }
 
 /// Sandbox hosts share a machine, so two of them with one folder would be one host under two names.
-fn same_folder(host: &HostSpec, folders: &mut Addresses, node: &Node<'_>) {
+fn same_folder(host: &HostSpec, folders: &mut Addresses, node: &HostNode, cx: &Cx) {
     let Some(prefix) = &host.prefix else { return };
     if let Some(first) = folders.get(prefix).filter(|first| first.value != host.name.value) {
         let together = first.span == host.name.span;
         let message = if together {
-            format!("all sandbox hosts of `{}` have the same folder `{prefix}`", node.name())
+            format!("all sandbox hosts of `{}` have the same folder `{prefix}`", node.name)
         } else {
             format!("the sandbox hosts `{}` and `{}` have the same folder `{prefix}`", first.value, host.name)
         };
-        let place = node.place_of("prefix").unwrap_or(host.name.span);
+        let place = node.prefix.as_ref().map_or(host.name.span, |prefix| prefix.span);
         let diag = Diag::at(Code::Duplicate, place, message)
             .label("one folder for several hosts")
             .help("remove `prefix`: each sandbox host then has its own folder below /var/tmp/es_cluster");
-        node.cx.report(if together {
+        cx.report(if together {
             diag
         } else {
             diag.also(
@@ -110,148 +187,56 @@ fn same_address(host: &HostSpec, first: &Spanned<HostName>) -> Diag {
         .also(Diag::at(Code::Duplicate, first.span, "the first host with this address").label("first here"))
 }
 
-/// An address, or a range of them.
-struct Address(String);
-
-impl FromKdl for Address {
-    const WHAT: &'static str = "an address such as \"10.0.0.1\", or a range of them such as \"10.0.0.[1-3]\"";
-    fn from_kdl(raw: &Raw<'_>) -> Result<Self, ExpectedValue> {
-        String::from_kdl(raw).map(Self)
-    }
-}
-
-/// The hosts of a node: one, or a range.
-fn expanded(node: &Node<'_>, cluster: &str) -> Option<Vec<HostSpec>> {
-    let span = node.name_span();
-    let address = node.need_prop::<Address>("address").map(|address| address.map(|address| address.0));
-    let transport = node.prop_with("transport", |raw| {
-        crate::config::values::one_of(raw, &[("ssh", TransportKind::Ssh), ("local", TransportKind::Local)])
-    });
-    let transport = transport.map_or(TransportKind::Ssh, |transport| transport.value);
-    let prefix = node.prop::<Path>("prefix");
-    let number = node.prop::<u32>("number");
-    let mut body = node.body();
-    let ssh = own_ssh(node, body.one("ssh"), transport);
-    let labels = labels(body);
-    let names = match range::expand(node.name(), span) {
-        Ok(names) => names,
-        Err(diag) => {
-            node.cx.report(*diag);
-            return None;
+impl HostNode {
+    /// Its hosts: one, or a range.
+    fn expanded(&self, cluster: &str, cx: &Cx) -> Option<Vec<HostSpec>> {
+        let Self { name, address, .. } = self;
+        if let Some(ssh) = self.ssh.as_ref().filter(|_| self.transport == TransportKind::Local) {
+            let diag =
+                Diag::at(Code::WrongType, ssh.span, format!("the sandbox host `{name}` is not reached over ssh"));
+            cx.report(diag.label("not expected here").help("remove `ssh`, or remove `transport=\"local\"`"));
         }
-    };
-    if let Some(number) = number.as_ref().filter(|_| names.len() > 1) {
-        let message = format!("{} hosts can't all have the number {number}", names.len());
-        node.cx.report(
-            Diag::at(Code::BadId, number.span, message)
-                .label("one number for a whole range")
-                .help("remove it: each host then has the number at the end of its name"),
-        );
-    }
-    let number = number.filter(|_| names.len() == 1);
-    let address = address?;
-    let addresses = match range::expand(&address, address.span) {
-        Ok(addresses) => addresses,
-        Err(diag) => {
-            node.cx.report(*diag);
-            return None;
+        let expand = |text: &Spanned<String>| range::expand(text, text.span).map_or_else(|diag| cx.fail(*diag), Some);
+        let names = expand(name)?;
+        if let Some(number) = self.number.filter(|_| names.len() > 1) {
+            let message = format!("{} hosts can't all have the number {number}", names.len());
+            let diag = Diag::at(Code::BadId, number.span, message).label("one number for a whole range");
+            cx.report(diag.help("remove it: each host then has the number at the end of its name"));
         }
-    };
-    if addresses.len() != names.len() {
-        let message = format!("{} for {}", count(addresses.len(), "address"), count(names.len(), "host"));
-        node.cx.report(
-            Diag::at(Code::BadRange, address.span, message)
-                .label(format!("this stands for {}", count(addresses.len(), "address")))
-                .help(format!(
-                    "both ranges must have the same length: `{}` stands for {}",
-                    node.name(),
-                    count(names.len(), "host")
-                )),
-        );
-        return None;
+        let number = self.number.filter(|_| names.len() == 1).map(|number| number.value);
+        let addresses = expand(address)?;
+        if addresses.len() != names.len() {
+            let (addresses, hosts) = (count(addresses.len(), "address"), count(names.len(), "host"));
+            let diag = Diag::at(Code::BadRange, address.span, format!("{addresses} for {hosts}"));
+            let help = format!("both ranges must have the same length: `{name}` stands for {hosts}");
+            return cx.fail(diag.label(format!("this stands for {addresses}")).help(help));
+        }
+        names.iter().zip(addresses).map(|(name, address)| self.host(name, address, number, cluster, cx)).collect()
     }
-    let mut hosts = Vec::new();
-    for (name, text) in names.into_iter().zip(addresses) {
-        let Ok(host) = HostName::new(&name) else {
-            let message = format!("`{}` can't be a host's name", shown(&name));
-            let expected = ExpectedValue::name(HostName::WHAT, node.name());
-            let diag = Diag::at(expected.code, span, message).label(format!("expected {}", expected.what));
-            node.cx.report(expected.help.into_iter().fold(diag, Diag::help));
-            return None;
+
+    fn host(&self, name: &str, address: String, number: Option<u32>, cluster: &str, cx: &Cx) -> Option<HostSpec> {
+        let Ok(host) = HostName::new(name) else {
+            let message = format!("`{}` can't be a host's name", shown(name));
+            return cx.fail(ExpectedValue::name(HostName::WHAT, &self.name).report(self.name.span, message));
         };
-        if let Some(expected) = bad_address(&text, transport) {
-            let message = format!("`address` can't be \"{}\"", shown(&text));
-            let diag = Diag::at(expected.code, address.span, message).label(format!("expected {}", expected.what));
-            node.cx.report(expected.help.into_iter().fold(diag, Diag::help));
-            return None;
+        if let Some(expected) = bad_address(&address, self.transport) {
+            return cx.fail(expected.report(self.address.span, format!("`address` can't be \"{}\"", shown(&address))));
         }
-        let own = prefix.as_ref().map(|prefix| prefix.value.0.clone());
-        let sandbox = || format!("/var/tmp/es_cluster/{cluster}/{name}");
-        hosts.push(HostSpec {
-            number: number.as_ref().map(|number| number.value).or_else(|| range::number_in(&name)),
-            prefix: own.or_else(|| (transport == TransportKind::Local).then(sandbox)),
-            name: Spanned::new(host, span),
-            address: Spanned::new(text, address.span),
-            transport,
-            ssh: ssh.clone(),
-            labels: labels.clone(),
-        });
-    }
-    Some(hosts)
-}
-
-/// The SSH options of one host.
-fn own_ssh(node: &Node<'_>, child: Option<Node<'_>>, transport: TransportKind) -> SshOptions {
-    let Some(child) = child else { return SshOptions::default() };
-    if transport == TransportKind::Local {
-        let message = format!("the sandbox host `{}` is not reached over ssh", node.name());
-        let diag = Diag::at(Code::WrongType, child.span(), message).label("not expected here");
-        node.cx.report(diag.help("remove `ssh`, or remove `transport=\"local\"`"));
-    }
-    ssh(&child)
-}
-
-fn labels(body: Body<'_>) -> IndexMap<String, String> {
-    let mut labels: IndexMap<String, Spanned<String>> = IndexMap::new();
-    for child in body.rest() {
-        for (key, value) in child.props::<Label>() {
-            if let Some(first) = labels.get(&key.value) {
-                let what = format!("the label `{key}`");
-                // `Node::finish` reports a label that is given twice in one node.
-                if !same_line(&child, first.span) {
-                    child.cx.report(duplicate(&what, key.span, first.span, "keep one of them"));
-                }
-                continue;
-            }
-            labels.insert(key.value, Spanned::new(value.value.0, key.span));
-        }
-        child.finish();
-    }
-    labels.into_iter().map(|(key, value)| (key, value.value)).collect()
-}
-
-fn same_line(node: &Node<'_>, span: Span) -> bool {
-    let whole = node.span();
-    whole.source == span.source && (whole.start..whole.start + whole.len).contains(&span.start)
-}
-
-/// A label's value: a word that a selector can name.
-#[derive(Debug, Clone)]
-struct Label(String);
-
-impl FromKdl for Label {
-    const WHAT: &'static str = "a word without blanks or commas";
-    fn from_kdl(raw: &Raw<'_>) -> Result<Self, ExpectedValue> {
-        let text = String::from_kdl(raw)?;
-        if text.is_empty() || text.contains(|c: char| c == ',' || c.is_whitespace()) {
-            return Err(ExpectedValue::new(Self::WHAT));
-        }
-        Ok(Self(text))
+        let sandbox = (self.transport == TransportKind::Local).then(|| format!("/var/tmp/es_cluster/{cluster}/{name}"));
+        Some(HostSpec {
+            name: Spanned::new(host, self.name.span),
+            address: Spanned::new(address, self.address.span),
+            transport: self.transport,
+            ssh: self.ssh.as_ref().map(|ssh| ssh.value.clone()).unwrap_or_default(),
+            prefix: self.prefix.as_ref().map(|prefix| prefix.value.clone()).or(sandbox),
+            labels: self.labels.clone(),
+            number: number.or_else(|| range::number_in(name)),
+        })
     }
 }
 
 /// Checks an address. Returns what was expected if it is wrong.
-pub(crate) fn bad_address(text: &str, transport: TransportKind) -> Option<ExpectedValue> {
+pub(super) fn bad_address(text: &str, transport: TransportKind) -> Option<ExpectedValue> {
     let parsed = text.parse::<IpAddr>();
     if transport == TransportKind::Local {
         let help = "a sandbox host has its own loopback address, such as \"127.0.0.11\"";
@@ -277,100 +262,6 @@ pub(crate) fn bad_address(text: &str, transport: TransportKind) -> Option<Expect
             "a host name has letters, digits, '-' and '_', and dots between its parts"
         })),
     }
-}
-
-/// The hosts of a selector (names, ranges, `label:key=value`), each once, in the order of the selector.
-pub(crate) fn select(selector: &Spanned<String>, hosts: &Hosts, cx: &Cx) -> Vec<Spanned<HostName>> {
-    let mut picked: IndexMap<HostName, Spanned<HostName>> = IndexMap::new();
-    if range::parts(selector).is_empty() {
-        let diag = Diag::at(Code::Missing, selector.span, "no host is named")
-            .label("empty")
-            .help("name hosts, a range \"node[1-3]\" or a label \"label:disk=ssd\"");
-        cx.report(diag);
-    }
-    // If the selector has no escapes, its offsets are those of the file, and a report can mark one part of it.
-    let plain = selector.span.len == selector.value.len() + 2;
-    let mut named = 0;
-    for (at, part) in range::parts(selector) {
-        let place = Span { start: selector.span.start + 1 + at, len: part.len(), ..selector.span };
-        let span = if plain { place } else { selector.span };
-        named += range::count(part);
-        if named > 2 * MOST_HOSTS {
-            let diag = Diag::at(Code::BadRange, span, "this selector names too many hosts");
-            cx.report(diag.label("one too many").help("name every host once"));
-            break;
-        }
-        let names = match part.strip_prefix("label:") {
-            Some(label) => by_label(label, span, hosts, cx),
-            None => by_name(part, span, hosts, cx),
-        };
-        for name in names {
-            picked.entry(name.clone()).or_insert_with(|| Spanned::new(name, selector.span));
-        }
-    }
-    picked.into_values().collect()
-}
-
-fn by_label(label: &str, span: Span, hosts: &Hosts, cx: &Cx) -> Vec<HostName> {
-    let Some((key, value)) = label.split_once('=') else {
-        let diag = Diag::at(Code::WrongType, span, format!("`label:{}` names no value", shown(label)))
-            .label("expected label:key=value")
-            .help("write it as \"label:disk=ssd\"");
-        cx.report(diag);
-        return Vec::new();
-    };
-    let has = |host: &&HostSpec| host.labels.get(key).is_some_and(|own| own == value);
-    let found: Vec<HostName> = hosts.all.values().filter(has).map(|host| host.name.value.clone()).collect();
-    if found.is_empty() && hosts.whole && !hosts.all.is_empty() {
-        let mut known: Vec<String> =
-            hosts.all.values().flat_map(|host| host.labels.iter().map(|(k, v)| format!("{k}={v}"))).collect();
-        known.sort_unstable();
-        known.dedup();
-        let known: Vec<&str> = known.iter().map(String::as_str).collect();
-        let diag = Diag::at(Code::Unresolved, span, format!("no host has the label `{}`", shown(label)));
-        cx.report(suggest(diag, label, &known, "no such label"));
-    }
-    found
-}
-
-fn by_name(part: &str, span: Span, hosts: &Hosts, cx: &Cx) -> Vec<HostName> {
-    let names = match range::expand(part, span) {
-        Ok(names) => names,
-        Err(diag) => {
-            cx.report(*diag);
-            return Vec::new();
-        }
-    };
-    let (mut found, mut absent) = (Vec::new(), Vec::new());
-    for name in names {
-        match HostName::new(&name).ok().filter(|host| hosts.all.contains_key(host)) {
-            Some(host) => found.push(host),
-            None => absent.push(name),
-        }
-    }
-    if let Some(first) = absent.first().filter(|_| hosts.whole) {
-        let known: Vec<&str> = hosts.all.keys().map(HostName::as_str).collect();
-        let several: Vec<&str> = absent.iter().map(String::as_str).collect();
-        let message = match absent.len() {
-            1 => format!("there is no host `{}`", shown(first)),
-            _ => format!("there are no hosts {}", quoted(&several)),
-        };
-        let diag = Diag::at(Code::Unresolved, span, message);
-        // A name that only differs in its number, or comes from a range, is a missing host and no typo.
-        let letters = |name: &str| name.replace(|c: char| c.is_ascii_digit(), "");
-        let others = known.iter().copied().filter(|name| letters(name) != letters(first));
-        let same = known.iter().copied().find(|name| letters(name) == letters(first));
-        let diag = match nearest(first, others).filter(|_| same.is_none() && part == first) {
-            Some(near) => diag.label(format!("did you mean `{near}`?")),
-            None => diag.label("not in `hosts`"),
-        };
-        cx.report(if known.is_empty() {
-            diag.help("declare hosts in `hosts { … }`")
-        } else {
-            diag.help(format!("hosts of this file: {}", listed(&known)))
-        });
-    }
-    found
 }
 
 /// `1 host`, `3 hosts`, `2 addresses`.

@@ -1,9 +1,13 @@
 //! The ids of instances: set in the role, or the number of the host, and never a position in a list. No two instances
 //! of a service have the same id.
 
-use crate::config::reader::Cx;
+use super::hosts::HostSpec;
+use super::platform::Cluster;
+use super::role::Role;
+use crate::config::module::{FileContent, Module};
+use crate::config::read::Cx;
 use crate::diag::{Code, Diag, Span};
-use crate::model::{Cluster, FileContent, HostName, HostSpec, Module, ModuleName, Role, ServiceName};
+use crate::primitives::{HostName, ModuleName, ServiceName};
 use indexmap::IndexMap;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -33,7 +37,7 @@ impl Holder<'_> {
 }
 
 /// Checks the services whose module uses the default id. An id that a module computes is only known after rendering.
-pub(crate) fn check(cluster: &Cluster, modules: &IndexMap<ModuleName, Arc<Module>>, cx: &Cx) {
+pub(super) fn check(cluster: &Cluster, modules: &IndexMap<ModuleName, Arc<Module>>, cx: &Cx) {
     let mut services: BTreeMap<&ServiceName, BTreeMap<u32, Vec<Holder<'_>>>> = BTreeMap::new();
     let mut without: BTreeSet<&HostName> = BTreeSet::new();
     for role in &cluster.roles {

@@ -1,17 +1,20 @@
 //! Keys of free `config { … }` that a module refuses in some versions.
 
+use super::compat::{Checked, message_of, unevaluable};
 use super::merge::{PlacedVersion, place_of_version};
-use super::versions::Checked;
-use crate::config::reader::Cx;
+use super::platform::Cluster;
+use super::role::Role;
+use crate::config::module::{FreeEntry, Module, RefusedKeys};
+use crate::config::read::Cx;
 use crate::diag::{Code, Diag};
 use crate::expr;
-use crate::model::{Cluster, FreeEntry, Module, ModuleName, RefusedKeys, Role};
+use crate::primitives::ModuleName;
 use indexmap::IndexMap;
 use serde_json::json;
 use std::sync::Arc;
 
 /// Adds a conflict for each refused key, once for each role.
-pub(crate) fn check(
+pub(super) fn check(
     cluster: &Cluster,
     modules: &IndexMap<ModuleName, Arc<Module>>,
     broken: &[ModuleName],
@@ -50,15 +53,9 @@ fn judge(
     match expr::eval_bool(&rule.when.0.value, &context) {
         Ok(false) => return,
         Ok(true) => {}
-        Err(error) => {
-            let diag = Diag::at(Code::RenderFailed, rule.when.0.span, format!("this can't be evaluated: {error}"));
-            let diag = diag.label(format!("for `{name}` {version}"));
-            cx.report(diag.help("`esplan manual modules` lists the names in templates and expressions"));
-            return;
-        }
+        Err(error) => return cx.report(unevaluable(&rule.when, &error, format!("for `{name}` {version}"))),
     }
-    let says = expr::render(&rule.says.0.value, &context);
-    let says = says.unwrap_or_else(|_| format!("`{name}` {version} does not support `{key}`"));
+    let says = message_of(&rule.says, &context, &format!("`{name}` {version} does not support `{key}`"));
     let of_version = Diag::at(Code::Incompatible, version_span, "the version of the module");
     let of_rule = Diag::at(Code::Incompatible, rule.when.0.span, format!("the rule `{}` of the module", rule.name));
     let diag = Diag::at(Code::Incompatible, entry.key.span, format!("{}: {says}", role.id))

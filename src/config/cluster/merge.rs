@@ -1,7 +1,10 @@
 //! Precedence of values: the role's value for one host, the role's value, the module's default.
 
+use super::platform::Cluster;
+use super::role::{NamedNode, Role};
+use crate::config::module::{Module, Param, ParamType};
 use crate::diag::Span;
-use crate::model::{Cluster, HostName, Module, ModuleName, Name, NamedNode, Param, ParamType, Role, Value, Version};
+use crate::primitives::{HostName, ModuleName, Name, Value, Version};
 use indexmap::IndexMap;
 use std::sync::Arc;
 
@@ -24,14 +27,14 @@ pub fn params_of(role: &Role, host: Option<&HostName>, module: &Module) -> Index
 }
 
 /// The place that sets a parameter for a role on a host; `None` for the module's default.
-pub(crate) fn place_of(role: &Role, host: &HostName, name: &Name) -> Option<Span> {
+pub(super) fn place_of(role: &Role, host: &HostName, name: &Name) -> Option<Span> {
     let own = role.overrides.get(host).and_then(|own| own.get(name));
     let given = own.or_else(|| role.params.get(name)).map(|value| value.span);
     given.or_else(|| Some(node_of_port(role, host, name)?.name.span))
 }
 
 /// The node of a role that has a port: `listener.clients` is that of `listener "clients" port=9094`.
-pub(crate) fn node_of_port<'r>(role: &'r Role, host: &HostName, port: &Name) -> Option<&'r NamedNode> {
+pub(super) fn node_of_port<'r>(role: &'r Role, host: &HostName, port: &Name) -> Option<&'r NamedNode> {
     let mut nodes = role.named.iter().filter(|node| node.host.as_ref().is_none_or(|only| only == host)).rev();
     nodes.find(|node| node.port_name() == port.as_str())
 }
@@ -43,13 +46,13 @@ pub fn version_of<'a>(cluster: &'a Cluster, role: &'a Role, module: &ModuleName)
 
 /// A version with the place that declares it.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct PlacedVersion<'a> {
-    pub(crate) version: &'a Version,
-    pub(crate) span: Span,
+pub(super) struct PlacedVersion<'a> {
+    pub(super) version: &'a Version,
+    pub(super) span: Span,
 }
 
 /// The version of a module that a role uses, with its place.
-pub(crate) fn place_of_version<'a>(
+pub(super) fn place_of_version<'a>(
     cluster: &'a Cluster,
     role: &'a Role,
     module: &ModuleName,
@@ -60,7 +63,7 @@ pub(crate) fn place_of_version<'a>(
 }
 
 /// The modules of all roles, what they require, and the supervisor's.
-pub(crate) fn in_use(cluster: &Cluster, modules: &IndexMap<ModuleName, Arc<Module>>) -> Vec<ModuleName> {
+pub(super) fn in_use(cluster: &Cluster, modules: &IndexMap<ModuleName, Arc<Module>>) -> Vec<ModuleName> {
     let roles = cluster.roles.iter().chain(&cluster.external);
     let mut wanted: Vec<ModuleName> = roles.map(|role| role.module.value.clone()).collect();
     wanted.extend(ModuleName::new(cluster.supervisor.as_str()));

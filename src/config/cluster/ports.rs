@@ -1,9 +1,10 @@
 //! The ports that an instance listens on, which follow from its parameters.
 
 use super::named;
-use crate::config::module::snake;
-use crate::expr::Context;
-use crate::model::{Expr, Module, Name, NamedNodes, Param, ParamType, Value, Version};
+use crate::config::module::names::snake;
+use crate::config::module::{Expr, Module, NamedNodes, Param, ParamType};
+use crate::expr::{Context, ExprError};
+use crate::primitives::{Name, Value, Version};
 use indexmap::IndexMap;
 use serde_json::{Map, Value as Json};
 
@@ -14,13 +15,27 @@ pub fn template_params(params: &IndexMap<Name, Value>) -> Map<String, Json> {
     params.iter().map(named).collect()
 }
 
-/// The ports that an instance listens on, by parameter. A port whose condition can't be evaluated counts.
+fn listens(when: &Expr, params: &IndexMap<Name, Value>, version: Option<&Version>) -> Result<bool, ExprError> {
+    let mut names = template_params(params);
+    names.insert("version".to_owned(), version.map(Version::as_str).into());
+    Context::new(&names.into()).eval_bool(&when.0)
+}
+
+/// The conditions of ports that can't be evaluated. They are mistakes in the file.
+pub(super) fn failing_conditions<'m>(
+    module: &'m Module,
+    params: &IndexMap<Name, Value>,
+    version: Option<&Version>,
+) -> Vec<(&'m Expr, ExprError)> {
+    let with_value = module.params.iter().filter(|(name, _)| matches!(params.get(*name), Some(Value::Int(_))));
+    let conditions = with_value.filter_map(|(_, param)| param.when.as_ref());
+    conditions.filter_map(|when| Some((when, listens(when, params, version).err()?))).collect()
+}
+
+/// The ports that an instance listens on, by parameter. Loading refuses a declared instance with a condition that can't be
+/// evaluated. For any other instance such a port counts.
 pub fn ports_of(module: &Module, params: &IndexMap<Name, Value>, version: Option<&Version>) -> IndexMap<Name, u16> {
-    let listens = |when: &Expr| {
-        let mut names = template_params(params);
-        names.insert("version".to_owned(), version.map(Version::as_str).into());
-        Context::new(&names.into()).eval_bool(&when.0).unwrap_or(true)
-    };
+    let listens = |when: &Expr| listens(when, params, version).unwrap_or(true);
     let port = |(name, param): (&Name, &Param)| match params.get(name) {
         Some(Value::Int(number)) if param.kind == ParamType::Port && param.when.as_ref().is_none_or(listens) => {
             Some((name.clone(), u16::try_from(*number).ok()?))

@@ -1,60 +1,120 @@
-//! `adopt …`: how to recognise a process that was started by hand, and what `esplan adopt` reads from it.
+//! `adopt`: how to recognise a process that was started by hand, and what `esplan adopt` reads from it.
 
-use super::super::reader::Node;
-use super::import::known;
+use super::kinds::{only_expr, only_template, param_name};
 use super::names;
-use super::rules::condition;
-use super::scope::TemplateScope;
-use crate::model::{ConfigPlace, DataPlace, Name, Param, Recognition, Unfit, VersionPlace};
+use super::scope::Scope;
+use super::texts::{Expr, Template};
+use crate::config::read::{Part, arg, child, flag, map, node, parts, prop, text};
+use crate::primitives::Name;
 use indexmap::IndexMap;
 
-pub(super) fn adopt(node: &Node<'_>, params: &IndexMap<Name, Param>, scope: &TemplateScope<'_>) -> Recognition {
-    let words = node.args::<String>(0, "a text in the command line");
-    let mut body = node.body();
-    node.finish();
-    let mut found = Recognition { words: words.into_iter().map(|word| word.value).collect(), ..Recognition::default() };
-    for child in body.many("config") {
-        let text = |name: &'static str| child.prop::<String>(name).map(|text| text.value);
-        let (ends, starts, file, at) = (text("ends"), text("starts"), text("file"), text("at"));
-        child.finish();
-        found.config.extend(ends.map(ConfigPlace::Ends));
-        found.config.extend(starts.zip(file).map(|(starts, file)| ConfigPlace::Folder(starts, file)));
-        found.config.extend(at.map(ConfigPlace::At));
+node! {
+    /// How to recognise a hand-started process of a module's software, and what to read from it.
+    #[derive(Debug, Clone, Default)]
+    pub struct Recognition in Scope {
+        /// A text in its command line. All of them must be there.
+        words: Vec<String> = arg("WORD", text()).several(),
+        /// Where its configuration file is: one of these.
+        config: Vec<ConfigPlace> = child("config", config_places()).many().flatten(),
+        /// Where its data is.
+        data: Option<DataPlace> = child("data", DataPlace::parts()).optional(),
+        /// The id of the instance in its data.
+        id: Option<(String, Option<String>)> = child("id", parts! {
+            /// The file.
+            file = prop("file", text()).needed(),
+            /// The setting with the number; several, separated by blanks, if its name depends on the version.
+            key = prop("key", text()).optional("the file only has the number"),
+            => (file, key)
+        }).optional(),
+        /// How to find its version: one of these.
+        versions: Vec<VersionPlace> = child("version", version_places()).many().flatten(),
+        /// A word of the command line that becomes a parameter.
+        arguments: Vec<(String, Name)> = child("argument", parts! {
+            /// The beginning of the word.
+            starts = prop("starts", text()).needed(),
+            /// What the rest of it becomes.
+            param = prop("param", param_name()).needed(),
+            => (starts, param)
+        }).many(),
+        /// Processes that `esplan adopt` leaves alone, because their configuration can't be declared.
+        unfit: Vec<Unfit> = child("refuse", Unfit::parts()).many(),
     }
-    if let Some(child) = body.one("data") {
-        let else_cwd = child.flag("else-cwd");
-        found.data = child.need_prop::<String>("setting").map(|name| DataPlace { setting: name.value, else_cwd });
-        child.finish();
+}
+
+node! {
+    /// A configuration that can't be declared.
+    #[derive(Debug, Clone)]
+    pub struct Unfit in Scope {
+        /// The condition, over `settings`, the texts of its file by name, and `ports`, those of the role by parameter;
+        /// none for `esplan adopt`.
+        when: Expr = prop("if", only_expr(names::OWN_FILE)).older("when").needed(),
+        /// The reason, over the same.
+        says: Template = prop("says", only_template(names::OWN_FILE)).needed(),
     }
-    if let Some(child) = body.one("id") {
-        let key = child.prop::<String>("key").map(|key| key.value);
-        found.id = child.need_prop::<String>("file").map(|file| (file.value, key));
-        child.finish();
+}
+
+node! {
+    /// The setting with the data folder.
+    #[derive(Debug, Clone, PartialEq, Eq)]
+    pub struct DataPlace in Scope {
+        /// Without the setting the data is in the working directory.
+        else_cwd: bool = flag("else-cwd"),
+        /// The setting that names the folder.
+        setting: String = prop("setting", text()).needed(),
     }
-    for child in body.many("version") {
-        let text = |name: &'static str| child.prop::<String>(name).map(|text| text.value);
-        let (after, file, key) = (text("after"), text("file"), text("key"));
-        let rewrite = child.body().one("rewrite").map(|node| {
-            let pairs = node.props::<String>();
-            node.finish();
-            pairs.into_iter().map(|(from, to)| (from.value, to.value)).collect()
-        });
-        child.finish();
-        found.versions.extend(after.map(VersionPlace::After));
-        let rewrite = rewrite.unwrap_or_default();
-        found.versions.extend(file.zip(key).map(|(file, key)| VersionPlace::File { file, key, rewrite }));
+}
+
+/// The place of a configuration file.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum ConfigPlace {
+    /// The last word of the command line with this end.
+    Ends(String),
+    /// In a folder: the rest of the last word with this beginning. The second text is the name of the file.
+    Folder(String, String),
+    /// A path. If it is relative, it is below the process's working directory.
+    At(String),
+}
+
+fn config_places() -> Part<impl Iterator<Item = ConfigPlace>, Scope> {
+    parts! {
+        /// The last word of the command line with this end.
+        ends = prop("ends", text().map(ConfigPlace::Ends)).optional("not used"),
+        /// The rest of a word with this beginning is the folder of `file`.
+        starts = prop("starts", text()).optional("not used"),
+        /// The file's name in that folder.
+        file = prop("file", text()).optional("not used"),
+        /// A path.
+        at = prop("at", text().map(ConfigPlace::At)).optional("not used"),
+        => [ends, starts.zip(file).map(|(starts, file)| ConfigPlace::Folder(starts, file)), at].into_iter().flatten()
     }
-    for child in body.many("argument") {
-        let starts = child.need_prop::<String>("starts");
-        let param = child.need_prop::<String>("param").and_then(|name| known(&child, &name, params));
-        child.finish();
-        found.arguments.extend(starts.map(|starts| starts.value).zip(param));
+}
+
+/// The place of a version.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum VersionPlace {
+    /// After this text in the path of the program or of an open file, or in a word of the command line.
+    After(String),
+    /// After a key in a file below the parent folder of the program's `bin`.
+    File {
+        /// The file.
+        file: String,
+        /// The key.
+        key: String,
+        /// Beginnings of versions in the file, and what they are in `cluster.kdl`.
+        rewrite: IndexMap<String, String>,
+    },
+}
+
+fn version_places() -> Part<impl Iterator<Item = VersionPlace>, Scope> {
+    parts! {
+        /// The version follows this text in a path.
+        after = prop("after", text().map(VersionPlace::After)).optional("not used"),
+        /// A file beside its program.
+        file = prop("file", text()).optional("not used"),
+        /// The text before the version in that file.
+        key = prop("key", text()).optional("not used"),
+        /// Replaces texts in the version.
+        rewrite = child("rewrite", map("FROM", text()).about("What it becomes.")).or_empty(),
+        => after.into_iter().chain(file.zip(key).map(|(file, key)| VersionPlace::File { file, key, rewrite }))
     }
-    for child in body.many("refuse") {
-        let when = condition(&child, "if", "when").map(|(text, _)| scope.only_expr(text, names::OWN_FILE));
-        let says = child.need_prop::<String>("says").map(|text| scope.only_template(text, names::OWN_FILE));
-        child.finish();
-        found.unfit.extend(when.zip(says).map(|(when, says)| Unfit { when, says }));
-    }
-    found
 }

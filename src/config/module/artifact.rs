@@ -1,99 +1,156 @@
-//! Where software and plugins come from.
+//! `artifact` and `plugins`: where the software comes from.
 
-use super::super::reader::Node;
-use super::super::report::{duplicate, suggest};
+use super::kinds::{negated, only_expr, only_template};
 use super::names;
-use super::rules::opposite;
-use super::scope::TemplateScope;
-use crate::diag::{Code, Diag};
-use crate::model::{Artifact, ArtifactSource, Plugins, SourceKind};
+use super::scope::Scope;
+use super::texts::{Expr, Template};
+use crate::config::read::report::duplicate;
+use crate::config::read::{Part, arg, child, flag, kinds_of, map, node, older, parts, prop, span, text};
+use crate::diag::Span;
 use indexmap::IndexMap;
 
-const KINDS: &[&str] = &["file", "url", "maven", "pypi", "deb", "system"];
-
-pub(super) fn artifact(node: &Node<'_>, scope: &TemplateScope<'_>) -> Artifact {
-    let children = node.children();
-    node.finish();
-    if children.is_empty() {
-        node.cx.report(no_source(node));
+node! {
+    /// The sources of software.
+    #[derive(Debug, Clone)]
+    pub struct Artifact in Scope {
+        /// `esplan lock` tries them in order.
+        sources: Vec<ArtifactSource> = sources(names::VERSION),
+        /// Place in the module's file.
+        span: Span = span(),
     }
-    Artifact { sources: sources(&children, scope, names::VERSION), span: node.span() }
 }
 
-pub(super) fn plugins(node: &Node<'_>, scope: &TemplateScope<'_>) -> Option<Plugins> {
-    let into = node.need_prop::<String>("into").map(|text| scope.only_template(text, names::PLUGIN));
-    let (refusals, children): (Vec<_>, Vec<_>) =
-        node.children().into_iter().partition(|child| child.name() == "refuse");
-    let expr = |text| scope.only_expr(text, names::PLUGIN);
-    let accepts = match refusals.as_slice() {
-        [] => node.prop::<String>("accepts").map(expr),
-        [refuse, more @ ..] => {
-            for more in more {
-                node.cx.report(duplicate("`refuse`", more.span(), refuse.span(), "join the two conditions with `or`"));
-            }
-            refuse.need_prop::<String>("if").map(|text| opposite(&expr(text)))
-        }
+node! {
+    /// Plugins: assembled with the archive into one immutable folder.
+    #[derive(Debug, Clone)]
+    pub struct Plugins in Scope {
+        /// Their folder, over `plugin.name` and `plugin.version`.
+        into: Template = prop("into", only_template(names::PLUGIN)).needed(),
+        /// What must hold for each plugin.
+        accepts: Option<Expr> = accepted_plugins(),
+        /// Their templates have `plugin.name` and `plugin.version`.
+        sources: Vec<ArtifactSource> = sources(names::PLUGIN),
+    }
+}
+
+fn accepted_plugins() -> Part<Option<Expr>, Scope> {
+    let condition = prop("if", negated(names::PLUGIN)).needed();
+    let condition = condition.about("The condition, over `version`, `plugin.name` and `plugin.version`.");
+    let both = parts! {
+        older = older("accepts", only_expr(names::PLUGIN)),
+        /// Plugins that do not go with the software.
+        newer = child("refuse", condition).optional(),
+        => (older, newer)
     };
-    refusals.iter().for_each(Node::finish);
-    node.finish();
-    if children.is_empty() {
-        node.cx.report(no_source(node));
+    both.and_then(|conditions, node, _| match conditions {
+        (Some(Expr(older)), Some(Expr(newer))) => {
+            node.cx.fail(duplicate("the condition", newer.span, older.span, "keep `refuse`"))
+        }
+        (older, newer) => Some(older.or(newer)),
+    })
+}
+
+node! {
+    /// One source of the software. All sources have the same layout.
+    #[derive(Debug, Clone)]
+    pub struct ArtifactSource(kind: Part<SourceKind, Scope>, known: &'static [&'static str]) in Scope {
+        /// Its kind.
+        kind: SourceKind = kind,
+        /// The folder within the archive that holds the software.
+        root: Option<Template> = prop("root", only_template(known)).optional("the top"),
+        /// The folder that it becomes.
+        into: Option<Template> = prop("into", only_template(known)).optional("the top"),
+        /// Over `version`: whether the source is tried.
+        when: Option<Expr> = prop("when", only_expr(known)).optional("always"),
+        /// Versions that the source numbers differently.
+        version_map: IndexMap<String, String> =
+            child("version-map", map("OURS", text()).about("The source's version.")).many().flatten(),
+        /// Place in the module's file.
+        span: Span = span(),
     }
-    Some(Plugins { into: into?, accepts, sources: sources(&children, scope, names::PLUGIN) })
 }
 
-fn no_source(node: &Node<'_>) -> Diag {
-    Diag::at(Code::Missing, node.span(), format!("`{}` has no source", node.name()))
-        .label("expected a source")
-        .help(format!("add one of {}", KINDS.join(", ")))
+/// The kinds of sources. All texts are templates over `version` (and `plugin` for plugins).
+#[derive(Debug, Clone)]
+pub enum SourceKind {
+    /// A file in the vendor folder (`--install DIR`) or the controller's `install/`.
+    File {
+        /// Its name.
+        name: Template,
+    },
+    /// A download.
+    Url {
+        /// The address.
+        url: Template,
+        /// The checksum that the vendor publishes, in hexadecimal.
+        sha512: Option<String>,
+    },
+    /// Coordinates `group:name:version:type`, fetched by the `mvn` client.
+    Maven {
+        /// The coordinates; several are resolved together.
+        coordinates: Vec<Template>,
+        /// All runtime dependencies too; the jars are not unpacked.
+        with_dependencies: bool,
+    },
+    /// Wheels, fetched by `pip download` and unpacked into one folder. The list has their dependencies, too.
+    Pypi {
+        /// `name==version`.
+        requirements: Vec<Template>,
+    },
+    /// A Debian package, fetched by `apt-get download` and unpacked without root.
+    Deb {
+        /// `name` or `name=version`.
+        package: Template,
+    },
+    /// Software that the host must already have. Its version is observed, not pinned.
+    System {
+        /// The program whose presence is required, an absolute path or a name in `PATH`.
+        program: Template,
+    },
 }
 
-fn sources(nodes: &[Node<'_>], scope: &TemplateScope<'_>, known: &'static [&'static str]) -> Vec<ArtifactSource> {
-    nodes.iter().filter_map(|node| source(node, scope, known)).collect()
-}
-
-fn source(node: &Node<'_>, scope: &TemplateScope<'_>, known: &'static [&'static str]) -> Option<ArtifactSource> {
-    let template = |text| scope.only_template(text, known);
-    let first = |what: &str| node.arg::<String>(0, what).map(template);
-    let kind = match node.name() {
-        "file" => first("the name of a file").map(|name| SourceKind::File { name }),
-        "url" => {
-            let sha512 = node.prop::<String>("sha512").map(|sum| sum.value);
-            first("an address").map(|url| SourceKind::Url { url, sha512 })
-        }
-        "maven" => {
-            if node.arg_count() == 0 {
-                node.arg::<String>(0, "coordinates group:name:version");
-            }
-            let coordinates = node.args::<String>(0, "coordinates").into_iter().map(template).collect();
-            let with_dependencies = node.flag("with-dependencies");
-            Some(SourceKind::Maven { coordinates, with_dependencies })
-        }
-        "pypi" => {
-            if node.arg_count() == 0 {
-                node.arg::<String>(0, "name==version");
-            }
-            let requirements = node.args::<String>(0, "name==version").into_iter().map(template).collect();
-            Some(SourceKind::Pypi { requirements })
-        }
-        "deb" => first("the name of a package").map(|package| SourceKind::Deb { package }),
-        "system" => first("a program").map(|program| SourceKind::System { program }),
-        other => {
-            let diag = Diag::at(Code::UnknownName, node.name_span(), format!("`{other}` is not a kind of source"));
-            node.cx.report(suggest(diag, other, KINDS, "expected a source"));
-            return None;
-        }
+/// The sources in a block. Their templates can use the `known` names.
+fn sources(known: &'static [&'static str]) -> Part<Vec<ArtifactSource>, Scope> {
+    let value = |placeholder, called| arg(placeholder, only_template(known)).called(called);
+    let file = value("NAME", "the name of a file").needed().about("The file's name.");
+    let url = parts! {
+        /// Its address.
+        url = value("URL", "an address").needed(),
+        /// Its checksum.
+        sha512 = prop("sha512", text()).optional("the first download is locked"),
+        => SourceKind::Url { url, sha512 }
     };
-    let root = node.prop::<String>("root").map(template);
-    let into = node.prop::<String>("into").map(template);
-    let when = node.prop::<String>("when").map(|text| scope.only_expr(text, known));
-    let mut version_map = IndexMap::new();
-    for child in node.body().rest() {
-        for (ours, theirs) in child.props::<String>() {
-            version_map.insert(ours.value, theirs.value);
-        }
-        child.finish();
-    }
-    node.finish();
-    Some(ArtifactSource { kind: kind?, root, into, when, version_map, span: node.span() })
+    let maven = parts! {
+        /// `group:name:version`, and the packaging behind it.
+        coordinates = value("COORDINATES", "coordinates").at_least_one(),
+        /// Also their dependencies.
+        with_dependencies = flag("with-dependencies"),
+        => SourceKind::Maven { coordinates, with_dependencies }
+    };
+    let pypi =
+        value("REQUIREMENT", "a requirement").at_least_one().about("`name==version`. Name its dependencies too.");
+    let deb = value("PACKAGE", "the name of a package").needed().about("Its name.");
+    let system = value("PROGRAM", "a program").needed().about("Its path.");
+    let source = |word, kind, about| child(word, ArtifactSource::parts(kind, known)).about(about);
+    let kinds = vec![
+        source(
+            "file",
+            file.map(|name| SourceKind::File { name }),
+            "A vendor's download in `install/` on the controller.",
+        ),
+        source("url", url, "A download."),
+        source("maven", maven, "Jars of a Maven repository."),
+        source(
+            "pypi",
+            pypi.map(|requirements| SourceKind::Pypi { requirements }),
+            "Python packages, as wheels, in one folder.",
+        ),
+        source("deb", deb.map(|package| SourceKind::Deb { package }), "A Debian package, unpacked and not installed."),
+        source(
+            "system",
+            system.map(|program| SourceKind::System { program }),
+            "A program of the host. Its version is not pinned.",
+        ),
+    ];
+    kinds_of("source", kinds).at_least_one("write a source into it, such as: file \"NAME-{{ version }}.tar.gz\"")
 }

@@ -1,52 +1,49 @@
-//! The section `drain`: how the data of an instance is moved away before the instance is removed.
+//! `drain`: how the data of an instance is moved away before the instance is removed.
 
-use super::super::reader::Node;
+use super::kinds::{expr, setting_value};
 use super::names;
-use super::probe::{Use, only};
-use super::rolling::{self, ModuleSettings};
-use super::rules;
-use super::scope::TemplateScope;
-use crate::diag::{Code, Diag};
-use crate::model::{Drain, DrainSetting};
+use super::probe::{Probe, Use, ValueProbe, one_probe, value_probe};
+use super::rules::{SafetyRule, safety_rules};
+use super::scope::Scope;
+use super::texts::Expr;
+use crate::config::read::{Part, child, duration, later, node, of, prop};
+use crate::primitives::Name;
 use std::time::Duration;
 
-/// Default time limit of a drain.
-const WITHIN: Duration = Duration::from_hours(1);
-
-pub(super) fn drain(node: &Node<'_>, scope: &TemplateScope<'_>, settings: &ModuleSettings) -> Option<Drain> {
-    let within = node.prop::<Duration>("within").map_or(WITHIN, |within| within.value);
-    let when = node.prop::<String>("when").map(|text| scope.expr(text, &[]));
-    let mut body = node.body();
-    let rules = rules::rules(body.many("rule"), node, scope, None);
-    let moved = |child: &Node<'_>, put_back: bool| {
-        let setting = rolling::known(child, settings);
-        let to = child.need_prop::<String>("to").map(|text| scope.expr(text, names::MOVED));
-        child.finish();
-        Some(DrainSetting { setting: setting?, to: to?, put_back })
-    };
-    let sets: Vec<DrainSetting> = body
-        .many("set")
-        .iter()
-        .filter_map(|child| {
-            let put_back = child.prop::<bool>("put-back").is_none_or(|said| said.value);
-            moved(child, put_back)
-        })
-        .collect();
-    let left = body.one("left");
-    if left.is_none() {
-        let diag = Diag::at(Code::Missing, node.span(), "`drain` has no `left`");
-        node.cx.report(
-            diag.label("`left` is missing")
-                .help("add left { http … value=\"…\"; }: the list of data that is still there"),
-        );
+node! {
+    /// Moves the data of an instance to others before the instance is removed.
+    #[derive(Debug, Clone)]
+    pub struct Drain in Scope {
+        /// How long it may take.
+        within: Duration = prop("within", duration()).or("1h"),
+        /// Which instances have data to move.
+        when: Option<Expr> = prop("when", expr(&[])).optional("always"),
+        /// A condition before the drain. It can be waived as `MODULE.NAME`.
+        rules: Vec<SafetyRule> = safety_rules(later(), later()),
+        /// Makes the service move the data.
+        sets: Vec<DrainSetting> = child("set", DrainSetting::parts(prop("put-back", of()).or("#true"))).many(),
+        /// The data that is still there: a list of texts, or of maps with a `name`.
+        left: ValueProbe = child("left", value_probe()).needed(
+            "`drain` has no `left`",
+            "`left` is missing",
+            "add left { http … value=\"…\"; }: the list of data that is still there",
+        ),
+        /// Why nothing moves, read about once a minute, over `left`.
+        stuck: Option<Probe> = child("stuck", one_probe(Use::STUCK)).optional(),
+        /// A setting that is written when nothing is left.
+        finish: Vec<DrainSetting> = child("finish", DrainSetting::parts(later())).many(),
     }
-    let left = left.and_then(|child| rolling::ask(&child, scope));
-    let stuck = body.one("stuck").and_then(|child| {
-        let probe = only(&child, scope, Use::STUCK);
-        child.finish();
-        probe
-    });
-    let finish = body.many("finish").iter().filter_map(|child| moved(child, false)).collect();
-    node.finish();
-    Some(Drain { within, when, rules, sets, left: left?, stuck, finish })
+}
+
+node! {
+    /// A setting whose new value depends on its current one.
+    #[derive(Debug, Clone)]
+    pub struct DrainSetting(put_back: Part<bool, Scope>) in Scope {
+        /// A `setting` of the module.
+        setting: Name = setting_value(),
+        /// Over `value`, the current value, and `leaving`, the instance's name; `none` changes nothing.
+        to: Expr = prop("to", expr(names::MOVED)).needed(),
+        /// Restore the old value when the instance has stopped.
+        put_back: bool = put_back,
+    }
 }

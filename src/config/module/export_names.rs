@@ -1,10 +1,10 @@
 //! Checks the attributes that a text reads from the services of `uses`, and from their endpoints.
 
-use super::super::reader::Cx;
-use super::super::report::suggest;
+use super::endpoints::{ExportedEndpoint, ExportedService};
+use crate::config::read::Cx;
+use crate::config::read::report::suggest;
 use crate::diag::{Code, Diag, Spanned};
 use crate::expr;
-use crate::model::{ExportedEndpoint, ExportedService};
 use std::ops::Range;
 
 /// Reports attributes that no service exports. `services` are the names that `uses` gives.

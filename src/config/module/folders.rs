@@ -1,29 +1,40 @@
-//! `folders { … }`: the folders that a service keeps its data in.
+//! `folders`: the folders that a service keeps its data in.
 
-use super::super::reader::Node;
-use super::connection;
-use super::scope::TemplateScope;
-use super::upgrade::is_pattern;
-use crate::model::{FolderPart, ModuleFolders, Name, Param, ParamType};
-use indexmap::IndexMap;
+use super::kinds::{param_of, pattern};
+use super::param_types::ParamType;
+use super::scope::Scope;
+use crate::config::read::{arg, child, flag, node, of, prop};
+use crate::primitives::Name;
 
-pub(super) fn folders(node: &Node<'_>, params: &IndexMap<Name, Param>, scope: &TemplateScope<'_>) -> ModuleFolders {
-    let mut body = node.body();
-    let mut folders = ModuleFolders::default();
-    if let Some(data) = body.one("data") {
-        folders.most = data.prop::<u32>("most").map_or(1, |most| most.value.max(1));
-        folders.refills = data.flag("refills");
-        data.finish();
-    }
-    for child in body.many("part") {
-        let name = child.arg::<String>(0, "a parameter of type path");
-        let holds = child.need_prop::<String>("holds").filter(|pattern| is_pattern(&child, pattern));
-        child.finish();
-        let param = name.and_then(|name| connection::param(&child, &name, &ParamType::Path, params, scope));
-        if let (Some(param), Some(holds)) = (param, holds) {
-            folders.parts.push(FolderPart { param, holds: holds.value });
+node! {
+    /// The data folders of a module's service.
+    #[derive(Debug, Clone)]
+    pub struct ModuleFolders in Scope {
+        /// What roles can set with `data`.
+        "data" {
+            /// How many data folders an instance can have. `dirs.all_data` lists them.
+            most: u32 = prop("most", of().map(|most: u32| most.max(1))).or("1"),
+            /// An instance without data gets it from the others of its service.
+            refills: bool = flag("refills"),
         }
+        /// A part of the data that can be in a folder of its own.
+        parts: Vec<FolderPart> = child("part", FolderPart::parts()).many(),
     }
-    node.finish();
-    folders
+}
+
+impl Default for ModuleFolders {
+    fn default() -> Self {
+        Self::parts().defaults()
+    }
+}
+
+node! {
+    /// A part of the data, with a folder of its own.
+    #[derive(Debug, Clone)]
+    pub struct FolderPart in Scope {
+        /// The parameter that names the folder.
+        param: Name = arg("PARAMETER", param_of(ParamType::Path, "path")).needed(),
+        /// Its files in the data folder; `*` is any part of a name.
+        holds: String = prop("holds", pattern()).needed(),
+    }
 }

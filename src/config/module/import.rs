@@ -1,112 +1,179 @@
-//! `import { … }`: what `esplan import` needs to know.
+//! `import`: what `esplan import` needs to know to read a folder of hand-made configuration.
 
-use super::super::reader::Node;
-use super::super::report::suggest;
+use super::kinds::{only_template, param_name};
 use super::names;
-use super::scope::TemplateScope;
-use crate::diag::{Code, Diag, Spanned};
-use crate::model::{
-    DerivedLines, ImportCron, ImportList, ImportNeed, ImportSetting, ImportSign, ImportSpec, Name, Param, YamlDialect,
-};
+use super::scope::Scope;
+use super::texts::Template;
+use crate::config::read::{Node, Part, any_child, arg, child, flag, name, node, of, parts, prop, props, text, unread};
+use crate::diag::Spanned;
+use crate::primitives::Name;
 use indexmap::IndexMap;
 
-pub(super) fn import(node: &Node<'_>, params: &IndexMap<Name, Param>, scope: &TemplateScope<'_>) -> ImportSpec {
-    let mut body = node.body();
-    node.finish();
-    let mut import = ImportSpec::default();
-    for child in body.many("list") {
-        let name = child.arg::<String>(0, "the name of a list, without .list");
-        let label = child.prop::<String>("label").map(|label| label.value);
-        let mut given = Vec::new();
-        for param in child.children() {
-            if let Some(name) = known(&param, &Spanned::new(param.name().to_owned(), param.name_span()), params) {
-                given.push((name, param.text()));
-            }
-        }
-        child.finish();
-        import.lists.extend(name.map(|name| ImportList { name: name.value, label, params: given }));
+node! {
+    /// How to find and read the roles of a module in such a folder.
+    #[derive(Debug, Clone, Default)]
+    pub struct ImportSpec in Scope {
+        /// A list of hosts, `conf/NAME.list`, and the role that it becomes.
+        lists: Vec<ImportList> = child("list", ImportList::parts()).many(),
+        /// A setting of the file of `config`.
+        settings: IndexMap<String, ImportSetting> = child("setting", parts! {
+            /// Its name in the file.
+            name = arg("NAME", text()).called("the name of a setting").needed(),
+            setting = ImportSetting::parts(),
+            => (name, setting)
+        }).many().collect(),
+        /// A setting whose presence decides the value of a parameter.
+        signs: Vec<ImportSign> = child("sign", ImportSign::parts()).many(),
+        /// A module that must have a role. Otherwise the import writes this role as a comment.
+        needs: Vec<ImportNeed> = child("needs", ImportNeed::parts()).many(),
+        /// Lines of the role that follow from several settings together.
+        derived: Vec<DerivedLines> = child("derive", DerivedLines::parts()).many(),
+        /// How the software reads YAML.
+        yaml: YamlDialect = child("yaml", YamlDialect::parts()).or_defaults(),
+        /// Settings that the module sets itself. The import leaves them out and reports them.
+        ours: Vec<String> = child("ours", setting_patterns()).many().flatten(),
+        /// Settings with secret values. `*password*`, `*token*`, logins and keys are found without it.
+        secrets: Vec<String> = child("secret", setting_patterns()).many().flatten(),
+        /// Settings that are no secrets in spite of their names.
+        open: Vec<String> = child("open", setting_patterns()).many().flatten(),
+        /// A line of another file.
+        lines: Vec<(String, String, Name)> = child("line", parts! {
+            /// The file.
+            file = arg("FILE", text()).called("the name of a file").needed(),
+            /// The beginning of the line.
+            starts = prop("starts", text()).needed(),
+            /// What the rest of it becomes.
+            param = prop("param", param_name()).needed(),
+            => (file, starts, param)
+        }).many(),
+        /// A line of a crontab that a job of the module replaces. The first one that fits is used.
+        crons: Vec<ImportCron> = child("cron", ImportCron::parts()).many(),
     }
-    for child in body.many("setting") {
-        let name = child.arg::<String>(0, "the name of a setting in the service's own file");
-        let param = child.prop::<String>("param").and_then(|name| known(&child, &name, params));
-        let vendor = child.prop::<String>("vendor").map(|value| value.value);
-        let text = |text: Option<Spanned<String>>| text.map(|text| text.value);
-        let (word, after, from) = (text(child.prop("word")), text(child.prop("after")), text(child.prop("from")));
-        let unit = child.prop::<String>("unit").map(|unit| unit.value).unwrap_or_default();
-        let (thousands, unless) = (child.flag("thousands"), text(child.prop("unless")));
-        let unlimited = text(child.prop("unlimited"));
-        child.finish();
-        let setting = ImportSetting { param, vendor, word, after, from, unit, unlimited, thousands, unless };
-        import.settings.extend(name.map(|name| (name.value, setting)));
-    }
-    for child in body.many("ours") {
-        import.ours.extend(child.args::<String>(0, "the name of a setting").into_iter().map(|name| name.value));
-        child.finish();
-    }
-    for child in body.many("secret") {
-        import.secrets.extend(child.args::<String>(0, "the name of a setting").into_iter().map(|name| name.value));
-        child.finish();
-    }
-    for child in body.many("open") {
-        import.open.extend(child.args::<String>(0, "the name of a setting").into_iter().map(|name| name.value));
-        child.finish();
-    }
-    for child in body.many("sign") {
-        let setting = child.arg::<String>(0, "the name of a setting").map(|setting| setting.value);
-        let param = child.need_prop::<String>("param").and_then(|name| known(&child, &name, params));
-        let value = child.need_prop::<String>("value").map(|value| value.value);
-        child.finish();
-        if let (Some(setting), Some(param), Some(value)) = (setting, param, value) {
-            import.signs.push(ImportSign { setting, param, value });
-        }
-    }
-    for child in body.many("needs") {
-        let module = child.arg::<String>(0, "the name of a module").map(|module| module.value);
-        let names = child.args::<String>(1, "a parameter that stands for it");
-        let unless = names.iter().filter_map(|name| known(&child, name, params)).collect();
-        child.finish();
-        import.needs.extend(module.map(|module| ImportNeed { module, unless }));
-    }
-    for child in body.many("derive") {
-        let settings = child.args::<String>(0, "the name of a setting").into_iter().map(|name| name.value).collect();
-        let lines = child.need_prop::<String>("lines").map(|text| scope.only_template(text, names::DERIVED));
-        child.finish();
-        import.derived.extend(lines.map(|lines| DerivedLines { settings, lines }));
-    }
-    if let Some(child) = body.one("yaml") {
-        let yes_is_true = child.flag("yes-is-true");
-        let dotted = child.prop::<bool>("dotted").is_none_or(|dotted| dotted.value);
-        child.finish();
-        import.yaml = YamlDialect { yes_is_true, dotted };
-    }
-    for child in body.many("line") {
-        let file = child.arg::<String>(0, "the name of a file");
-        let starts = child.need_prop::<String>("starts");
-        let param = child.need_prop::<String>("param").and_then(|name| known(&child, &name, params));
-        child.finish();
-        if let (Some(file), Some(starts), Some(param)) = (file, starts, param) {
-            import.lines.push((file.value, starts.value, param));
-        }
-    }
-    for child in body.many("cron") {
-        let words = child.args::<String>(0, "a word of the command").into_iter();
-        let words = words.map(|word| word.value.to_lowercase()).collect();
-        let job = child.need_prop::<Name>("job");
-        let param = child.prop::<String>("param").and_then(|name| known(&child, &name, params));
-        let value = child.prop::<String>("value").map(|value| value.value);
-        child.finish();
-        import.crons.extend(job.map(|job| ImportCron { words, job: job.value, param, value }));
-    }
-    import
 }
 
-/// A parameter of the module by its name.
-pub(super) fn known(node: &Node<'_>, name: &Spanned<String>, params: &IndexMap<Name, Param>) -> Option<Name> {
-    let found = Name::new(name).ok().filter(|name| params.contains_key(name));
-    if found.is_none() {
-        let names: Vec<&str> = params.keys().map(Name::as_str).collect();
-        let diag = Diag::at(Code::Unresolved, name.span, format!("the module has no parameter `{}`", name.value));
-        node.cx.report(suggest(diag, name, &names, "not in `params`"));
+fn setting_patterns() -> Part<Vec<String>, Scope> {
+    arg("NAME", text()).several().about("A setting; `path.*` stands for all settings below `path`.")
+}
+
+node! {
+    /// A file `NAME.list` with a host on each line.
+    #[derive(Debug, Clone)]
+    pub struct ImportList in Scope {
+        /// The name without `.list`.
+        name: String = arg("NAME", text()).called("the name of a list").needed(),
+        /// The role's label.
+        label: Option<String> = prop("label", text()).optional("none"),
+        /// A parameter of the role, as in `cluster.kdl`.
+        params: Vec<(Name, String)> = copied_params(),
     }
-    found
+}
+
+/// Parameters with their text. They are checked when the imported file is read.
+fn copied_params() -> Part<Vec<(Name, String)>, Scope> {
+    let written: Part<_, ()> = parts! {
+        /// Its value.
+        values = arg("VALUE", unread("a value of its type")).several(),
+        /// Of a map.
+        keys = props("KEY", unread("a value")),
+        => (values, keys)
+    };
+    any_child("PARAMETER", written).many().listed().and_then(|(), list, scope: &Scope| {
+        let copied = |node: &Node<'_>| {
+            let (name, _) = scope.param(&Spanned::new(node.name().to_owned(), node.name_span()))?;
+            Some((name.clone(), node.text()))
+        };
+        Some(list.children().iter().filter_map(copied).collect())
+    })
+}
+
+node! {
+    /// A setting of the service's own file.
+    #[derive(Debug, Clone, Default)]
+    pub struct ImportSetting in Scope {
+        /// What it becomes.
+        param: Option<Name> = prop("param", param_name()).optional("kept in `config`"),
+        /// The vendor's default. The import leaves it out.
+        vendor: Option<String> = prop("vendor", text()).optional("none"),
+        /// The setting is true or false: whether the list has this word.
+        word: Option<String> = prop("word", text()).optional("none"),
+        /// Take the text after the last occurrence of this one.
+        after: Option<String> = prop("after", text()).optional("the start"),
+        /// Take the text from the first occurrence of this one on.
+        from: Option<String> = prop("from", text()).optional("the start"),
+        /// The unit of its number.
+        unit: String = prop("unit", text()).or_empty("none"),
+        /// The number for no limit, which becomes 0.
+        unlimited: Option<String> = prop("unlimited", text()).optional("none"),
+        /// `k` and `m` are thousands, `kb` and `mb` powers of 1024.
+        thousands: bool = flag("thousands"),
+        /// Leave it out if there is a role of this module and no TLS.
+        unless: Option<String> = prop("unless", text().is("a module")).optional("always"),
+    }
+}
+
+node! {
+    /// A setting whose presence decides the value of a parameter.
+    #[derive(Debug, Clone)]
+    pub struct ImportSign in Scope {
+        /// Its name; `output.*` stands for all settings below `output`.
+        setting: String = arg("NAME", text()).called("the name of a setting").needed(),
+        /// Which one.
+        param: Name = prop("param", param_name()).needed(),
+        /// Its value then.
+        value: String = prop("value", text()).needed(),
+    }
+}
+
+node! {
+    /// Another module that must have a role.
+    #[derive(Debug, Clone)]
+    pub struct ImportNeed in Scope {
+        /// Which one.
+        module: String = arg("MODULE", text().is("a module")).needed(),
+        /// A role with this parameter does not need it.
+        unless: Vec<Name> = arg("PARAMETER", param_name()).called("a parameter").several(),
+    }
+}
+
+node! {
+    /// Lines of a role that follow from several settings together.
+    #[derive(Debug, Clone)]
+    pub struct DerivedLines in Scope {
+        /// A setting.
+        settings: Vec<String> = arg("NAME", text()).several(),
+        /// The lines, over `settings` (texts by name) and `address` (of the host, or empty). `//` begins a note.
+        lines: Template = prop("lines", only_template(names::DERIVED)).needed(),
+    }
+}
+
+node! {
+    /// How a program reads YAML.
+    #[derive(Debug, Clone, Copy)]
+    pub struct YamlDialect in Scope {
+        /// `yes`, `no`, `on` and `off` are truth values.
+        yes_is_true: bool = flag("yes-is-true"),
+        /// `a.b: 1` is `b: 1` below `a:`.
+        dotted: bool = prop("dotted", of()).or("#true"),
+    }
+}
+
+impl Default for YamlDialect {
+    fn default() -> Self {
+        Self::parts().defaults()
+    }
+}
+
+node! {
+    /// A line of a crontab that a job replaces. Its words are in lowercase.
+    #[derive(Debug, Clone)]
+    pub struct ImportCron in Scope {
+        /// A text in its command. All of them must be there.
+        words: Vec<String> = arg("WORD", text().map(|word| word.to_lowercase())).several(),
+        /// The job.
+        job: Name = prop("job", name()).needed(),
+        /// The job needs it. An int takes the only whole number in the command.
+        param: Option<Name> = prop("param", param_name()).optional("none"),
+        /// Its value.
+        value: Option<String> = prop("value", text()).optional("that number"),
+    }
 }

@@ -4,10 +4,10 @@
 //! When the module is read, the names are replaced by their expressions. So no other stage knows of `let`, and
 //! `a and NAME` does not evaluate the named expression if `a` is false.
 
-use super::super::reader::Cx;
+use crate::config::read::Cx;
 use crate::diag::{Code, Diag, Spanned};
 use crate::expr::{self, NamedExpression};
-use crate::model::ModuleName;
+use crate::primitives::ModuleName;
 use indexmap::IndexMap;
 use std::cell::Cell;
 use std::collections::BTreeSet;

@@ -1,46 +1,37 @@
-//! The section `live`.
+//! `live`: parameters that take effect without a restart.
 
-use super::super::reader::Node;
-use super::super::report::suggest;
+use super::kinds::{expr, param_name, setting_name};
 use super::names::snake;
-use super::rolling::known_prop;
-use super::scope::TemplateScope;
+use super::scope::Scope;
+use super::texts::Expr;
+use crate::config::read::{Node, arg, flag, node, prop};
 use crate::diag::{Code, Diag, Spanned};
-use crate::model::{Expr, LiveSetting, Name, Param, ServiceSetting};
-use indexmap::IndexMap;
+use crate::primitives::Name;
 
-pub(super) fn live(
-    node: &Node<'_>,
-    params: &IndexMap<Name, Param>,
-    settings: &IndexMap<Name, ServiceSetting>,
-    scope: &TemplateScope<'_>,
-) -> Vec<LiveSetting> {
-    let mut live = Vec::new();
-    for child in node.body().rest() {
-        let named = child.args::<Name>(0, "a parameter of the module");
-        let setting = known_prop(&child, settings);
-        let value = child.prop::<String>("value").map(|text| scope.expr(text, &[]));
-        let each = child.flag("each");
-        let when = child.prop::<String>("when").map(|text| scope.expr(text, &[]));
-        child.finish();
-        for name in named.iter().filter(|name| !params.contains_key(&name.value) && !scope.is_loose()) {
-            let known: Vec<&str> = params.keys().map(Name::as_str).collect();
-            let diag = Diag::at(Code::Unresolved, name.span, format!("there is no parameter `{}`", name.value));
-            child.cx.report(suggest(diag, name.as_str(), &known, "not in `params`"));
-        }
-        let value = value.or_else(|| {
-            if let [one] = named.as_slice() {
-                return Some(Expr(Spanned::new(snake(one.as_str()), one.span)));
-            }
-            let diag = Diag::at(Code::Missing, child.span(), "the value of the setting is missing");
-            child.cx.report(diag.label("no `value`").help("add value=\"…\": an expression over the parameters"));
-            None
-        });
-        if let (Some(setting), Some(value)) = (setting, value) {
-            let params = named.into_iter().map(|name| name.value).collect();
-            live.push(LiveSetting { params, setting, value, each, when });
-        }
+node! {
+    /// Parameters that are set through the service's API, in addition to its files.
+    #[derive(Debug, Clone, PartialEq, Eq)]
+    pub struct LiveSetting in Scope {
+        /// Its name.
+        params: Vec<Name> = arg("PARAMETER", param_name()).several(),
+        /// The `setting` of the module that reads and writes it.
+        setting: Name = prop("setting", setting_name()).needed(),
+        // `none` removes a setting that was declared before.
+        /// What the setting should be; `none` leaves it as it is.
+        value: Expr = prop("value", expr(&[])).optional("the parameter").and_then(or_the_parameter),
+        /// When the service supports it. Otherwise a change restarts the process.
+        when: Option<Expr> = prop("when", expr(&[])).optional("always"),
+        /// Each instance has its own value.
+        each: bool = flag("each"),
     }
-    node.finish();
-    live
+}
+
+fn or_the_parameter(value: Option<Expr>, node: &Node<'_>, _: &Scope) -> Option<Expr> {
+    value.or_else(|| {
+        if let [only] = node.values().collect::<Vec<_>>()[..] {
+            return Some(Expr(Spanned::new(snake(node.first_text()?), only.span)));
+        }
+        let diag = Diag::at(Code::Missing, node.span(), "the value of the setting is missing");
+        node.cx.fail(diag.label("no `value`").help("add value=\"…\": an expression over the parameters"))
+    })
 }

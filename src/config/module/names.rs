@@ -67,6 +67,6 @@ pub(super) const ALL: &[&[&str]] =
 pub(super) const NOT_RESERVED: &[&str] = &["earlier", "headers", "listener", "scheduled"];
 
 /// A parameter's name as templates see it.
-pub(in super::super) fn snake(name: &str) -> String {
+pub(crate) fn snake(name: &str) -> String {
     name.replace(['-', '.'], "_")
 }

@@ -1,211 +1,114 @@
-//! The section `params`.
+//! `params`: the parameters that a module declares.
 
-use super::super::grammar::RESERVED;
-use super::super::reader::Node;
-use super::super::report::{duplicate, suggest};
-use super::super::typed;
-use super::super::values::{ExpectedValue, Raw};
 use super::names::{self, snake};
-use super::scope::TemplateScope;
-use crate::diag::{Code, Diag, Span, Spanned};
-use crate::model::{Expr, Name, NamedNodes, NodeOfPort, Param, ParamType, SizeUnit, Value};
+use super::param_types::{NamedNodes, NodeOfPort, Param, ParamType, SizeUnit};
+use super::param_values;
+use super::texts::Expr;
+use crate::config::read::report::suggest;
+use crate::config::read::values::{ExpectedValue, FromKdl, Raw};
+use crate::config::read::{
+    Cx, Kind, Node, Part, Unread, any_child, child, choices, flag, later, node, node_name, of, one_of, parts, prop,
+    text, unread, word_list,
+};
+use crate::diag::{Code, Diag, Spanned};
+use crate::primitives::{Name, Value};
 use indexmap::IndexMap;
+
+/// Words in a role that can't be names of parameters.
+pub(crate) const RESERVED: &[&str] = &["version", "config", "on", "adopt"];
 
 const TYPES: &[&str] = &[
     "bool", "duration", "enum", "file", "files", "int", "list", "map", "named", "path", "port", "secret", "size",
     "text", "version",
 ];
 
-pub(super) fn read(node: &Node<'_>) -> IndexMap<Name, Param> {
-    let mut params: IndexMap<Name, Param> = IndexMap::new();
-    let mut snakes: IndexMap<String, Spanned<String>> = IndexMap::new();
-    for child in node.children() {
-        let Some(name) = name(&child, &mut snakes) else {
-            continue;
+node! {
+    /// A parameter as it is written. Most properties belong to one type.
+    struct ParamNode(properties: Part<IndexMap<Name, Param>, ()>) in () {
+        /// The type of its value.
+        kind: Spanned<String> = prop("type", text().is(&choices(TYPES, '`')).spanned()).needed(),
+        /// Its value if the role has none.
+        default: Option<Unread> =
+            prop("default", unread("a value of the type")).optional("it must be set, or is optional"),
+        /// It may be absent, and is `none` in templates then.
+        optional: bool = flag("optional"),
+        /// The words of an enum or a list.
+        words: Vec<String> = prop("of", word_list("words separated by blanks")).or_empty("any"),
+        /// The smallest value of an int.
+        min: Option<i64> = prop("min", of()).optional("none"),
+        /// The largest value of an int.
+        max: Option<i64> = prop("max", of()).optional("none"),
+        /// The unit of a size. The value is a whole number of KiB or MiB then.
+        unit: SizeUnit = prop("unit", one_of(&[("k", SizeUnit::Kib), ("m", SizeUnit::Mib)])).or_empty("bytes"),
+        // It is checked when all names of the module are known.
+        /// Whether an instance listens on a port, over the parameters and `version`. Otherwise no probe is sent there.
+        when: Option<Expr> = prop("when", text().is("an expression").spanned().map(Expr)).optional("always"),
+        /// The node with this port, if the role has none. Each node has `of`, the parameter with its port.
+        node: Option<NodeOfPort> = prop("node", node_of_port()).optional("none"),
+        /// What it does, for `esplan explain`.
+        doc: String = prop("doc", text()).or_empty("none"),
+        /// Nodes of type `named` also take settings of the service as properties; each has a dot in its name.
+        settings: bool = flag("settings"),
+        /// A property of the nodes of type `named`. It takes what a parameter takes.
+        properties: IndexMap<Name, Param> = properties,
+    }
+}
+
+/// The properties that only some types have.
+const PROPERTIES_OF_TYPES: &[(&str, &[&str])] = &[
+    ("of", &["enum", "list"]),
+    ("min", &["int"]),
+    ("max", &["int"]),
+    ("unit", &["size"]),
+    ("when", &["port"]),
+    ("node", &["port"]),
+    ("settings", &["named"]),
+];
+
+fn param(properties: Part<IndexMap<Name, Param>, ()>) -> Part<Param, ()> {
+    ParamNode::parts(properties).and_then(|written, node, ()| written.param(node))
+}
+
+impl ParamNode {
+    fn param(self, node: &Node<'_>) -> Option<Param> {
+        let word = self.kind.as_str();
+        for (name, _) in PROPERTIES_OF_TYPES.iter().filter(|(_, types)| !types.contains(&word)) {
+            node.takes_no_prop(name, &format!("for the type {word}"));
+        }
+        let kind = match word {
+            "bool" => ParamType::Bool,
+            "duration" => ParamType::Duration,
+            "enum" if self.words.is_empty() => {
+                let diag = Diag::at(Code::Missing, node.span(), format!("`{}` needs `of=…`", node.name()));
+                let help = "list the words, separated by blanks: of=\"info warn\"";
+                return node.cx.fail(diag.label("an enum without words").help(help));
+            }
+            "enum" => ParamType::Enum(self.words),
+            "file" => ParamType::File,
+            "files" => ParamType::Files,
+            "int" => ParamType::Int { min: self.min, max: self.max },
+            "list" => ParamType::List(self.words),
+            "map" => ParamType::Map,
+            "named" => ParamType::Named(NamedNodes { props: self.properties, settings: self.settings }),
+            "path" => ParamType::Path,
+            "port" => ParamType::Port,
+            "secret" => ParamType::Secret,
+            "size" => ParamType::Size { unit: self.unit },
+            "text" => ParamType::Text,
+            "version" => ParamType::Version,
+            other => {
+                let diag = Diag::at(Code::WrongType, self.kind.span, format!("there is no type `{other}`"));
+                return node.cx.fail(suggest(diag, other, TYPES, "not a type"));
+            }
         };
-        if let Some(param) = param(&child) {
-            params.insert(name, param);
-        }
-        child.finish();
-    }
-    node.finish();
-    params
-}
-
-fn name(node: &Node<'_>, snakes: &mut IndexMap<String, Spanned<String>>) -> Option<Name> {
-    let (text, span) = (node.name(), node.name_span());
-    let refuse = |message: String, label: &str, help: &str| {
-        node.cx.report(Diag::at(Code::BadName, span, message).label(label.to_owned()).help(help.to_owned()));
-    };
-    let Some(name) = Name::new(text).ok().filter(|_| text.starts_with(|c: char| c.is_ascii_lowercase())) else {
-        refuse(
-            format!("`{text}` can't be a parameter's name"),
-            "expected lowercase letters, digits and '-', and a letter first",
-            "such as `heap` or `http-port`",
-        );
-        return None;
-    };
-    if RESERVED.contains(&text) {
-        let help = format!("choose another name for the parameter, such as `own-{text}`");
-        refuse(format!("`{text}` has another meaning in a role"), "expected another name", &help);
-        return None;
-    }
-    let snake = snake(text);
-    if names::INSTANCE.contains(&snake.as_str()) || names::ANSWER.contains(&snake.as_str()) {
-        refuse(
-            format!("templates already have a variable `{snake}`"),
-            "expected another name",
-            "choose another name; `esplan manual modules` lists the variables",
-        );
-        return None;
-    }
-    if let Some(first) = snakes.get(&snake) {
-        if first.value == text {
-            let what = format!("the parameter `{text}`");
-            node.cx.report(duplicate(&what, span, first.span, "keep one of them"));
-        } else {
-            let message = format!("`{}` and `{text}` are both `{snake}` in templates", first.value);
-            let other = Diag::at(Code::BadName, first.span, "the other one").label(format!("`{snake}` in templates"));
-            node.cx.report(
-                Diag::at(Code::BadName, span, message)
-                    .label(format!("`{snake}` in templates, too"))
-                    .help("rename one of them")
-                    .also(other),
-            );
-        }
-        return None;
-    }
-    snakes.insert(snake, Spanned::new(text.to_owned(), span));
-    Some(name)
-}
-
-fn param(node: &Node<'_>) -> Option<Param> {
-    let kind = node.need_prop::<String>("type");
-    let doc = node.prop::<String>("doc").map(|doc| doc.value).unwrap_or_default();
-    let optional = node.flag("optional");
-    let words = node.prop::<String>("of");
-    let (min, max) = (node.prop::<i64>("min"), node.prop::<i64>("max"));
-    let unit = node.prop::<SizeUnit>("unit");
-    let when = node.prop::<String>("when");
-    let settings = node.flag("settings");
-    let has_port = node.prop::<String>("node");
-    let kind = kind?;
-    let wants = |name: &str, wanted: bool, span: Option<Span>| {
-        if let Some(span) = span.filter(|_| !wanted) {
-            let message = format!("`{name}` has no meaning for the type {}", kind.value);
-            node.cx.report(Diag::at(Code::UnknownName, span, message).label("not expected here").help("remove it"));
-        }
-    };
-    wants("of", matches!(kind.as_str(), "enum" | "list"), words.as_ref().map(|words| words.span));
-    wants("min", kind.as_str() == "int", min.as_ref().map(|min| min.span));
-    wants("max", kind.as_str() == "int", max.as_ref().map(|max| max.span));
-    wants("unit", kind.as_str() == "size", unit.as_ref().map(|unit| unit.span));
-    wants("when", kind.as_str() == "port", when.as_ref().map(|when| when.span));
-    wants("node", kind.as_str() == "port", has_port.as_ref().map(|node| node.span));
-    wants("settings", kind.as_str() == "named", node.place_of("settings"));
-    let list = words.as_ref().map(|words| super::words(words)).unwrap_or_default();
-    let param_type = match kind.as_str() {
-        "bool" => ParamType::Bool,
-        "duration" => ParamType::Duration,
-        "enum" => ParamType::Enum(list),
-        "file" => ParamType::File,
-        "files" => ParamType::Files,
-        "int" => ParamType::Int { min: min.map(|min| min.value), max: max.map(|max| max.value) },
-        "list" => ParamType::List(list),
-        "map" => ParamType::Map,
-        "named" => ParamType::Named(NamedNodes { props: props(node), settings }),
-        "path" => ParamType::Path,
-        "port" => ParamType::Port,
-        "secret" => ParamType::Secret,
-        "size" => ParamType::Size { unit: unit.map_or(SizeUnit::Byte, |unit| unit.value) },
-        "text" => ParamType::Text,
-        "version" => ParamType::Version,
-        other => {
-            let diag = Diag::at(Code::WrongType, kind.span, format!("there is no type `{other}`"));
-            node.cx.report(suggest(diag, other, TYPES, "not a type"));
-            node.forgive();
-            return None;
-        }
-    };
-    if let ParamType::Enum(words) = &param_type
-        && words.is_empty()
-    {
-        let diag = Diag::at(Code::Missing, node.span(), format!("`{}` needs `of=…`", node.name()))
-            .label("an enum without words")
-            .help("list the words, separated by blanks: of=\"info warn\"");
-        node.cx.report(diag);
-        node.forgive();
-        return None;
-    }
-    let default = node.prop_with("default", |raw| default(raw, &param_type)).map(|value| value.value);
-    // A map without values is empty, so it needs no default.
-    let empty = || match param_type {
-        ParamType::Map | ParamType::Files if !optional => Some(Value::Map(IndexMap::new())),
-        ParamType::Named(_) => Some(Value::List(Vec::new())),
-        _ => None,
-    };
-    let default = default.or_else(empty);
-    let has_port = has_port.and_then(|text| node_of_port(node, &text));
-    Some(Param { kind: param_type, default, optional, when: when.map(Expr), node: has_port, doc, span: node.span() })
-}
-
-/// `node="listener plaintext"`: a parameter, and the name of a node.
-fn node_of_port(node: &Node<'_>, text: &Spanned<String>) -> Option<NodeOfPort> {
-    let words: Vec<&str> = text.split_whitespace().collect();
-    if let [param, name] = words[..]
-        && let (Ok(param), Ok(name)) = (Name::new(param), Name::new(name))
-    {
-        return Some(NodeOfPort { param, name: name.to_string() });
-    }
-    let diag = Diag::at(Code::WrongType, text.span, format!("`node` can't be \"{}\"", text.value));
-    let diag = diag.label("expected a parameter of type `named`, and a name");
-    node.cx.report(diag.help("such as node=\"listener plaintext\""));
-    None
-}
-
-/// The properties of the nodes of a parameter of type `named`.
-fn props(node: &Node<'_>) -> IndexMap<Name, Param> {
-    let mut props = IndexMap::new();
-    for child in node.children() {
-        let name = Name::new(child.name())
-            .ok()
-            .filter(|name| ![NamedNodes::NAME, NamedNodes::SETTINGS].contains(&name.as_str()));
-        let Some(name) = name else {
-            let message = format!("`{}` can't be the name of a property", child.name());
-            let diag = Diag::at(Code::BadName, child.name_span(), message).label("expected another name");
-            node.cx.report(diag.help("use lowercase letters, digits and `-`, such as `port`"));
-            child.forgive();
-            continue;
+        let empty = match kind {
+            ParamType::Map | ParamType::Files if !self.optional => Some(Value::Map(IndexMap::new())),
+            ParamType::Named(_) => Some(Value::List(Vec::new())),
+            _ => None,
         };
-        let Some(prop) = param(&child) else { continue };
-        if matches!(prop.kind, ParamType::Map | ParamType::File | ParamType::Files | ParamType::Named(_)) {
-            let diag =
-                Diag::at(Code::WrongType, child.span(), format!("`{name}` has a type that is not for properties"));
-            node.cx.report(diag.label("expected a type of single values").help("use a parameter of its own for it"));
-        }
-        child.finish();
-        let (what, place) = (format!("the property `{name}`"), prop.span);
-        if let Some(first) = props.insert(name, prop) {
-            node.cx.report(duplicate(&what, place, first.span, "keep one of them"));
-        }
-    }
-    props
-}
-
-/// Checks the conditions and the nodes of ports, when all names of the module are known.
-pub(super) fn check_ports(params: &mut IndexMap<Name, Param>, scope: &TemplateScope<'_>) {
-    let is_named = |name: &Name| params.get(name).is_some_and(|param| matches!(param.kind, ParamType::Named(_)));
-    for param in params.values() {
-        if let Some(node) = param.node.as_ref().filter(|node| !is_named(&node.param)) {
-            let message = format!("there is no parameter `{}` of type named", node.param);
-            let diag = Diag::at(Code::Unresolved, param.span, message).label("`node` names it");
-            scope.cx.report(diag.help("name a parameter whose nodes have the property `port`"));
-        }
-    }
-    let names: Vec<String> = params.keys().map(|name| snake(name.as_str())).chain(["version".to_owned()]).collect();
-    let names: Vec<&str> = names.iter().map(String::as_str).collect();
-    for param in params.values_mut() {
-        param.when = param.when.take().map(|Expr(text)| scope.only_expr(text, &names));
+        let default = self.default.and_then(|given| given.read(node.cx, |raw| default(raw, &kind))).or(empty);
+        let Self { optional, when, node: node_of_port, doc, .. } = self;
+        Some(Param { kind, default, optional, when, node: node_of_port, doc, span: node.span() })
     }
 }
 
@@ -216,6 +119,100 @@ fn default(raw: &Raw<'_>, kind: &ParamType) -> Result<Value, ExpectedValue> {
         ParamType::Secret => Err(ExpectedValue::new("no default for a secret").help("use optional=#true")),
         ParamType::File => Err(ExpectedValue::new("no default for a file").help("use optional=#true")),
         ParamType::Named(_) => Err(ExpectedValue::new("no default: there are no nodes unless a role has some")),
-        _ => typed::property(raw, kind),
+        _ => param_values::property(raw, kind),
     }
+}
+
+/// The node `params`.
+pub(super) fn params_section() -> Part<IndexMap<Name, Param>, ()> {
+    let param = parts! {
+        name = node_name().and_then(|name, node, ()| param_name(&name, node.cx)),
+        param = param(properties()).check(|param, node, ()| only_named_has_block(param, node)),
+        => (name, param)
+    };
+    let params = any_child("PARAMETER", param).unique("the parameter", "keep one of them").many();
+    let params = params.about("A parameter. Without a default and not optional, every role must set it.");
+    child("params", params.and_then(|params, node, ()| Some(distinct_in_templates(params, node.cx)))).or_empty()
+}
+
+fn only_named_has_block(param: &Param, node: &Node<'_>) {
+    if !matches!(param.kind, ParamType::Named(_)) {
+        node.takes_no_block();
+    }
+}
+
+fn param_name(name: &Spanned<String>, cx: &Cx) -> Option<Spanned<Name>> {
+    let refuse = |message: String, label: &str, help: &str| {
+        cx.fail(Diag::at(Code::BadName, name.span, message).label(label).help(help))
+    };
+    let Some(valid) = Name::new(name).ok().filter(|_| name.starts_with(|c: char| c.is_ascii_lowercase())) else {
+        let label = "expected lowercase letters, digits and '-', and a letter first";
+        return refuse(format!("`{name}` can't be a parameter's name"), label, "such as `heap` or `http-port`");
+    };
+    if RESERVED.contains(&name.as_str()) {
+        let help = format!("choose another name for the parameter, such as `own-{name}`");
+        return refuse(format!("`{name}` has another meaning in a role"), "expected another name", &help);
+    }
+    let snake = snake(name);
+    if names::INSTANCE.contains(&snake.as_str()) || names::ANSWER.contains(&snake.as_str()) {
+        let help = "choose another name; `esplan manual modules` lists the variables";
+        return refuse(format!("templates already have a variable `{snake}`"), "expected another name", help);
+    }
+    Some(Spanned::new(valid, name.span))
+}
+
+/// Leaves out and reports parameters that have the name of an earlier one in templates.
+fn distinct_in_templates(params: Vec<(Spanned<Name>, Param)>, cx: &Cx) -> IndexMap<Name, Param> {
+    let mut seen: IndexMap<String, Spanned<Name>> = IndexMap::new();
+    let mut distinct = IndexMap::new();
+    for (name, param) in params {
+        let snake = snake(name.as_str());
+        if let Some(first) = seen.get(&snake) {
+            let message = format!("`{first}` and `{name}` are both `{snake}` in templates");
+            let other = Diag::at(Code::BadName, first.span, "the other one").label(format!("`{snake}` in templates"));
+            let diag = Diag::at(Code::BadName, name.span, message).label(format!("`{snake}` in templates, too"));
+            cx.report(diag.help("rename one of them").also(other));
+            continue;
+        }
+        distinct.insert(name.value.clone(), param);
+        seen.insert(snake, name);
+    }
+    distinct
+}
+
+/// The properties of the nodes of a parameter of type `named`.
+fn properties() -> Part<IndexMap<Name, Param>, ()> {
+    let property = parts! {
+        name = node_name().and_then(|name, node, ()| property_name(&name, node.cx)),
+        property = param(later()).check(|property, node, ()| has_single_values(property, node)),
+        => (name, property)
+    };
+    any_child("PROPERTY", property).unique_node("the property", "keep one of them").many().collect()
+}
+
+fn property_name(name: &Spanned<String>, cx: &Cx) -> Option<Name> {
+    Name::new(name).ok().filter(|_| ![NamedNodes::NAME, NamedNodes::SETTINGS].contains(&name.as_str())).or_else(|| {
+        let diag = Diag::at(Code::BadName, name.span, format!("`{name}` can't be the name of a property"));
+        cx.fail(diag.label("expected another name").help("use lowercase letters, digits and `-`, such as `port`"))
+    })
+}
+
+fn has_single_values(property: &Param, node: &Node<'_>) {
+    if matches!(property.kind, ParamType::Map | ParamType::File | ParamType::Files | ParamType::Named(_)) {
+        let message = format!("`{}` has a type that is not for properties", node.name());
+        let diag = Diag::at(Code::WrongType, node.span(), message).label("expected a type of single values");
+        node.cx.report(diag.help("use a parameter of its own for it"));
+    }
+}
+
+/// `node="listener plaintext"`.
+fn node_of_port() -> Kind<NodeOfPort, ()> {
+    const WHAT: &str = "a parameter of type `named`, and a name";
+    Kind::new(WHAT, |raw| {
+        let text = String::from_kdl(raw)?;
+        match text.split_whitespace().map(Name::new).collect::<Vec<_>>().as_slice() {
+            [Ok(param), Ok(name)] => Ok(NodeOfPort { param: param.clone(), name: name.to_string() }),
+            _ => Err(ExpectedValue::new(WHAT).help("such as node=\"listener plaintext\"")),
+        }
+    })
 }

@@ -1,93 +1,102 @@
-//! The section `phases`: changes of versions that need several rollouts.
+//! `phases`: several rollouts in one plan, for one change of versions.
 
-use super::super::reader::Node;
-use super::super::report::{duplicate, suggest};
+use super::kinds::{expr, only_template};
 use super::names;
-use super::rules;
-use super::scope::TemplateScope;
-use crate::diag::{Code, Diag};
-use crate::model::{Name, Param, ParamType, Phase, Phases, SafetyRule, Template};
+use super::param_types::ParamType;
+use super::rules::{SafetyRule, safety_rules};
+use super::scope::Scope;
+use super::texts::{Expr, Template};
+use crate::config::read::{Node, Part, arg, child, duration, flag, name, node, prop, props, span, text};
+use crate::diag::{Code, Diag, Span, Spanned};
+use crate::primitives::Name;
 use indexmap::IndexMap;
 use std::time::Duration;
 
-/// Default time to wait for the conditions before a phase.
-const WITHIN: Duration = Duration::from_mins(1);
-
-pub(super) fn phases(node: &Node<'_>, scope: &TemplateScope<'_>, params: &IndexMap<Name, Param>) -> Option<Phases> {
-    let when = node.need_prop::<String>("when").map(|text| scope.expr(text, names::CHANGE));
-    let children = node.body().rest();
-    let before = node.cx.count();
-    let mut list: Vec<Phase> = Vec::new();
-    for child in &children {
-        let Some(phase) = phase(child, scope, params) else { continue };
-        if let Some(first) = list.iter().find(|known| known.name == phase.name) {
-            let what = format!("the phase `{}`", phase.name);
-            node.cx.report(duplicate(&what, phase.span, first.span, "give one of them another name"));
-            continue;
-        }
-        list.push(phase);
+node! {
+    /// The rollouts that a change of versions needs, in order.
+    #[derive(Debug, Clone)]
+    pub struct Phases in Scope {
+        /// Over `from`, the lowest version that runs, and `to`.
+        when: Expr = prop("when", expr(names::CHANGE)).needed(),
+        /// A phase. After the last one every parameter has its declared value.
+        list: Vec<Phase> = child("phase", Phase::parts())
+            .unique_node("the phase", "give one of them another name")
+            .many()
+            .check(|phases, node, _| check_last(phases.last(), node)),
     }
-    node.finish();
-    match list.last() {
-        None if node.cx.count() == before => {
-            let diag = Diag::at(Code::Missing, node.span(), "`phases` has no phase").label("expected at least one");
-            node.cx.report(diag.help("write one into it: phase \"NAME\" { … }"));
+}
+
+impl Phases {
+    /// A rule before a phase.
+    pub fn rule(&self, phase: &Name, rule: &Name) -> Option<&SafetyRule> {
+        self.list.iter().find(|known| known.name == *phase)?.before.iter().find(|known| known.name == *rule)
+    }
+}
+
+node! {
+    /// One rollout of a service.
+    #[derive(Debug, Clone)]
+    pub struct Phase in Scope {
+        /// Its name.
+        name: Name = arg("NAME", name()).called("the phase's name").needed(),
+        /// Whether the change needs this phase, over `from` and `to`.
+        when: Option<Expr> = prop("when", expr(names::CHANGE)).optional("always"),
+        /// A point of no return: after it the previous version can't run again.
+        no_return: bool = flag("no-return"),
+        /// Parameters that have another value during the phase.
+        set: IndexMap<Name, Template> = child("set", values()).many().flatten(),
+        /// Conditions for the service before the phase begins.
+        "before" {
+            /// How long to wait for them.
+            within: Duration = prop("within", duration()).or("1m"),
+            /// A rule; it can be waived by its name.
+            before: Vec<SafetyRule> = safety_rules(
+                prop("when", expr(names::CHANGE))
+                    .optional("always")
+                    .about("Whether to check it, over an instance's context, `from` and `to`."),
+                prop("help", text()).optional("none"),
+            ),
         }
-        Some(last) if !last.set.is_empty() => {
-            let message = format!(
-                "the last phase `{}` can't `set` parameters: they would never get their declared values",
-                last.name
-            );
-            let diag = Diag::at(Code::UnknownName, last.span, message).label("the last phase");
-            node.cx.report(diag.help("add a phase after it"));
+        /// Place in the module's file.
+        span: Span = span(),
+    }
+}
+
+fn check_last(last: Option<&Phase>, phases: &Node<'_>) {
+    match last {
+        None if phases.children().is_empty() => {
+            let diag = Diag::at(Code::Missing, phases.span(), "`phases` has no phase").label("expected at least one");
+            phases.cx.report(diag.help("write one into it: phase \"NAME\" { … }"));
+        }
+        Some(Phase { name, set, span, .. }) if !set.is_empty() => {
+            let message =
+                format!("the last phase `{name}` can't `set` parameters: they would never get their declared values");
+            let diag = Diag::at(Code::UnknownName, *span, message).label("the last phase");
+            phases.cx.report(diag.help("add a phase after it"));
         }
         _ => {}
     }
-    Some(Phases { when: when?, list })
 }
 
-fn phase(node: &Node<'_>, scope: &TemplateScope<'_>, params: &IndexMap<Name, Param>) -> Option<Phase> {
-    let name = node.arg_as::<Name>("the phase's name");
-    let when = node.prop::<String>("when").map(|text| scope.expr(text, names::CHANGE));
-    let no_return = node.flag("no-return");
-    let mut body = node.body();
-    let mut set = IndexMap::new();
-    for child in body.many("set") {
-        set.extend(sets(&child, scope, params));
-    }
-    let (mut before, mut within): (Vec<SafetyRule>, Duration) = (Vec::new(), WITHIN);
-    if let Some(child) = body.one("before") {
-        within = child.prop::<Duration>("within").map_or(WITHIN, |within| within.value);
-        before = rules::safety(&child, scope, Some(names::CHANGE));
-    }
-    node.finish();
-    Some(Phase { name: name?.value, when, set, no_return, before, within, span: node.span() })
+fn values() -> Part<Vec<(Name, Template)>, Scope> {
+    let values = props("PARAMETER", only_template(names::CHANGE)).about("Its value, over `from` and `to`.");
+    values.and_then(|values, _, scope| {
+        Some(values.into_iter().filter_map(|(name, value)| Some((settable(&name, scope)?, value))).collect())
+    })
 }
 
-fn sets(node: &Node<'_>, scope: &TemplateScope<'_>, params: &IndexMap<Name, Param>) -> Vec<(Name, Template)> {
-    let mut found = Vec::new();
-    for (name, text) in node.props::<String>() {
-        let template = scope.only_template(text, names::CHANGE);
-        let param = Name::new(&name.value).ok().and_then(|known| Some((params.get(&known)?, known)));
-        let Some((param, known)) = param else {
-            let all: Vec<&str> = params.keys().map(Name::as_str).collect();
-            let diag = Diag::at(Code::Unresolved, name.span, format!("the module has no parameter `{}`", name.value));
-            node.cx.report(suggest(diag, &name.value, &all, "no such parameter"));
-            continue;
-        };
-        // A value of the role wins over the phase. With a default it would be unknown whether the role sets a value.
-        let single = matches!(
-            param.kind,
-            ParamType::Text | ParamType::Version | ParamType::Enum(_) | ParamType::Int { .. } | ParamType::Bool
-        );
-        if !param.optional || param.default.is_some() || !single {
-            let diag = Diag::at(Code::WrongType, name.span, format!("a phase can't set `{}`", name.value));
-            let diag = diag.label("expected an optional text, version, enum, int or bool");
-            node.cx.report(diag.help("make the parameter optional, without a default"));
-            continue;
-        }
-        found.push((known, template));
+/// A parameter that a phase can set.
+fn settable(name: &Spanned<String>, scope: &Scope) -> Option<Name> {
+    let (known, param) = scope.param(name)?;
+    let is_single = matches!(
+        param.kind,
+        ParamType::Text | ParamType::Version | ParamType::Enum(_) | ParamType::Int { .. } | ParamType::Bool
+    );
+    // A value of the role wins over the phase. With a default it would be unknown whether the role sets a value.
+    if param.optional && param.default.is_none() && is_single {
+        return Some(known.clone());
     }
-    node.finish();
-    found
+    let diag = Diag::at(Code::WrongType, name.span, format!("a phase can't set `{name}`"));
+    let diag = diag.label("expected an optional text, version, enum, int or bool");
+    scope.cx.fail(diag.help("make the parameter optional, without a default"))
 }

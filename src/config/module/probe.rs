@@ -1,183 +1,303 @@
-//! Probes and gates.
+//! Probes and gates: requests to a running service, and conditions for the answers.
 
-use super::super::reader::Node;
-use super::super::report::suggest;
-use super::super::values::one_of;
+use super::kinds::{expr, template, template_of};
 use super::names;
-use super::scope::TemplateScope;
-use crate::diag::{Code, Diag};
-use crate::model::{BrokerProbe, Gate, HttpMethod, MetadataProbe, Parse, Probe, ProbeKind, ProbeOn, Template};
+use super::param_types::ParamType;
+use super::scope::Scope;
+use super::texts::{Expr, Template};
+use crate::config::read::values::ExpectedValue;
+use crate::config::read::{
+    Kind, Kinds, Node, Part, arg, child, duration, flag, kinds_of, node, one_of, parts, prop, text,
+};
+use crate::diag::{Code, Diag, Spanned};
+use serde::Serialize;
 use std::time::Duration;
 
-/// Default time limit of one request.
-const DEFAULT_TIMEOUT: Duration = Duration::from_secs(5);
-/// Default time to wait for a gate.
-const DEFAULT_WITHIN: Duration = Duration::from_mins(1);
+node! {
+    /// A request, and the condition for its answer.
+    #[derive(Debug, Clone, PartialEq, Eq)]
+    pub struct Probe(request: Part<ProbeKind, Scope>, how: Use) in Scope {
+        /// The request.
+        kind: ProbeKind = request,
+        /// The port that it is sent to.
+        port: Option<String> =
+            prop("port", text().is("a parameter of type port")).optional("the first one of the module"),
+        /// The instances that it is sent to.
+        on: ProbeOn = prop("on", one_of(ProbeOn::WORDS)).or("self"),
+        /// The format of the answer.
+        parse: Parse = prop("parse", one_of(Parse::WORDS)).or_empty("JSON if it looks like JSON"),
+        /// The condition that the answer must fulfil.
+        until: Option<Expr> = prop("until", expr(how.judged)).optional("2xx, or an exit code of 0"),
+        /// The condition in words, for `esplan explain`: it follows "until".
+        doc: Option<String> = prop("doc", text()).optional("the expression"),
+        /// The condition must hold for two answers in a row.
+        twice: bool = flag("twice"),
+        /// The message while the condition does not hold.
+        says: Option<Template> = prop("says", template(how.judged)).optional("the part that does not hold"),
+        /// How long one answer may take.
+        timeout: Duration = prop("timeout", duration()).or("5s"),
+    }
+}
 
-/// The purpose of a probe: the names that it can use, and whether it must have a condition.
+/// What probes are kinds of, in the tables.
+pub(crate) const PROBE: &str = "probe";
+
+const NO_PROBE: &str = "write a probe into it, such as: http \"GET\" \"/\" until=\"status == 200\"";
+
+/// The purpose of a probe: the names that it can use in addition to the instance's context.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Use {
-    /// Names in the request, in addition to the instance's context.
-    pub(super) sent: &'static [&'static str],
-    /// Names in the condition and its message, in addition to the instance's context.
-    pub(super) judged: &'static [&'static str],
-    /// Whether `until` is required.
-    pub(super) judges: bool,
+pub(crate) struct Use {
+    /// Names in the request.
+    sent: &'static [&'static str],
+    /// Names in the condition and its message.
+    judged: &'static [&'static str],
 }
 
 impl Use {
-    pub(super) const GATE: Self = Self { sent: &[], judged: names::ANSWER, judges: false };
-    pub(super) const RULE: Self = Self { judges: true, ..Self::GATE };
-    pub(super) const STUCK: Self = Self { sent: names::LEFT, judged: names::STUCK, judges: false };
-    pub(super) const WRITE: Self = Self { sent: &["value"], judged: names::VALUE, judges: false };
+    pub(crate) const GATE: Self = Self { sent: &[], judged: names::ANSWER };
+    pub(super) const STUCK: Self = Self { sent: names::LEFT, judged: names::STUCK };
+    pub(super) const WRITE: Self = Self { sent: &["value"], judged: names::VALUE };
 }
 
-/// A gate: `ready within="60s" { http … }`.
-pub(super) fn gate(node: &Node<'_>, scope: &TemplateScope<'_>) -> Option<Gate> {
-    let within = node.prop::<Duration>("within").map_or(DEFAULT_WITHIN, |within| within.value);
-    let probes = several(node, scope, Use::GATE);
-    node.finish();
-    probes.map(|probes| Gate { within, probes })
-}
-
-/// The probes in a node's block, at least one.
-pub(super) fn several(node: &Node<'_>, scope: &TemplateScope<'_>, how: Use) -> Option<Vec<Probe>> {
-    let children = node.children();
-    if children.is_empty() {
-        node.cx.report(nothing_asked(node));
-        return None;
-    }
-    Some(children.iter().filter_map(|child| probe(child, scope, how)).collect())
-}
-
-/// The one probe in a node's block.
-pub(super) fn only(node: &Node<'_>, scope: &TemplateScope<'_>, how: Use) -> Option<Probe> {
-    only_of(node, &node.children(), scope, how)
-}
-
-/// The one probe among these nodes of a block.
-pub(super) fn only_of(node: &Node<'_>, probes: &[Node<'_>], scope: &TemplateScope<'_>, how: Use) -> Option<Probe> {
-    let Some((first, more)) = probes.split_first() else {
-        node.cx.report(nothing_asked(node));
-        return None;
+/// The kinds of probes. `extend` adds the properties that they have in one place.
+fn probes<T: 'static>(how: Use, extend: fn(Part<Probe, Scope>) -> Part<T, Scope>) -> Kinds<T, Scope> {
+    let http = parts! {
+        /// The method.
+        method = arg("METHOD", one_of(HttpMethod::WORDS)).called("the method").needed(),
+        /// The path and the query; it begins with `/`.
+        path = arg("PATH", template_of(http_path(), how.sent)).called("the path").needed(),
+        /// Sent as JSON.
+        body = prop("body", template(how.sent)).optional("none"),
+        /// The path of a second `GET` after a success. Its JSON is `also`.
+        also = prop("also", template(how.sent)).optional("none"),
+        => ProbeKind::Http { method, path, body, also }
     };
-    for child in more {
-        let message = format!("`{}` takes one probe", node.name());
-        node.cx.report(Diag::at(Code::UnknownName, child.span(), message).label("one too many").help("keep one probe"));
-    }
-    probe(first, scope, how)
-}
-
-fn nothing_asked(node: &Node<'_>) -> Diag {
-    Diag::at(Code::Missing, node.span(), format!("`{}` has no probe", node.name()))
-        .label("expected a probe in its block")
-        .help("write a probe into it, such as: http \"GET\" \"/\" until=\"status == 200\"")
-}
-
-/// A probe.
-pub(super) fn probe(node: &Node<'_>, scope: &TemplateScope<'_>, how: Use) -> Option<Probe> {
-    let template = |text| scope.template(text, how.sent);
-    let kind = match ProbeKind::WORDS.iter().position(|word| *word == node.name()) {
-        Some(0) => http(node, &template),
-        Some(1) => Some(ProbeKind::Tcp { send: node.prop::<String>("send").map(template) }),
-        Some(2) => {
-            let command: Vec<Template> =
-                node.args::<String>(0, "a word of a command").into_iter().map(template).collect();
-            if node.arg_count() == 0 {
-                node.arg::<String>(0, "a program");
-            }
-            Some(ProbeKind::Exec { command })
-        }
-        Some(_) => Some(kafka(node, &template)),
-        None => {
-            let diag =
-                Diag::at(Code::UnknownName, node.name_span(), format!("`{}` is not a kind of probe", node.name()));
-            node.cx.report(suggest(diag, node.name(), ProbeKind::WORDS, "expected a probe"));
-            return None;
-        }
+    let tcp = parts! {
+        /// The text to send. A line end is added.
+        send = prop("send", template(how.sent)).optional("nothing; it only connects"),
+        => ProbeKind::Tcp { send }
     };
-    let port = node.prop::<String>("port");
-    if node.name() != "exec" {
-        scope.check_port(port.as_ref(), node.span());
-    }
-    let on = [
-        ("self", ProbeOn::SelfInstance),
-        ("any", ProbeOn::Any),
-        ("each", ProbeOn::Each),
-        ("all", ProbeOn::All),
-        ("leader", ProbeOn::Leader),
+    let exec = parts! {
+        /// The program and its arguments; no shell reads them.
+        command = arg("WORD", template(how.sent)).called("a word of the command").at_least_one(),
+        => ProbeKind::Exec { command }
+    };
+    let kafka = MetadataProbe::parts(how).map(Box::new).map(ProbeKind::Kafka);
+    let probe = |word, request| child(word, extend(Probe::parts(request, how).check(check_port)));
+    let kinds = vec![
+        probe("http", http).about("A request to the instance's address."),
+        probe("tcp", tcp).about("A TCP connection."),
+        probe("exec", exec).about("A program on the instance's host."),
+        probe("kafka", kafka).about("A Metadata request of the Kafka protocol."),
     ];
-    let on = node.prop_with("on", |raw| one_of(raw, &on)).map_or(ProbeOn::SelfInstance, |on| on.value);
-    let parse = [("kv", Parse::KeyValue), ("json", Parse::Json)];
-    let parse = node.prop_with("parse", |raw| one_of(raw, &parse)).map_or(Parse::Auto, |parse| parse.value);
-    if how.judges && !node.has_prop("until") {
-        let diag = Diag::at(Code::Missing, node.span(), "this probe needs `until`")
-            .label("no `until`")
-            .help("add until=\"…\": the condition for the answer");
-        node.cx.report(diag);
-    }
-    let until = node.prop::<String>("until").map(|text| scope.expr(text, how.judged));
-    let probe = Probe {
-        kind: kind?,
-        on,
-        port: port.map(|port| port.value),
-        parse,
-        until,
-        doc: node.prop::<String>("doc").map(|doc| doc.value),
-        twice: node.flag("twice"),
-        says: node.prop::<String>("says").map(|text| scope.template(text, how.judged)),
-        timeout: node.prop::<Duration>("timeout").map_or(DEFAULT_TIMEOUT, |timeout| timeout.value),
-    };
-    node.finish();
-    Some(probe)
+    kinds_of(PROBE, kinds)
 }
 
-/// A `kafka` probe. `set` changes the configuration of one broker, so it needs `broker`.
-fn kafka(node: &Node<'_>, template: &impl Fn(crate::diag::Spanned<String>) -> Template) -> ProbeKind {
-    if node.has_prop("set") && !node.has_prop("broker") {
-        let diag = Diag::at(Code::Missing, node.span(), "`set` needs `broker`").label("`broker` is missing");
-        node.cx.report(diag.help("add broker=\"{{ instance.ordinal }}\": the id of the broker"));
-    }
-    let broker = node.prop::<String>("broker").map(|id| BrokerProbe {
-        id: template(id),
-        set: node.prop::<String>("set").map(template),
-        for_all: node.flag("for-all"),
-    });
-    let declared = |name| node.prop::<String>(name).map(template);
-    let (topics, acls) = (declared("topics"), declared("acls"));
-    let (apis, spare, quorum, change) =
-        (node.flag("apis"), node.flag("spare"), node.flag("quorum"), node.flag("change"));
-    ProbeKind::Kafka(Box::new(MetadataProbe { apis, spare, quorum, broker, topics, acls, change }))
+/// A block with exactly one probe.
+pub(crate) fn one_probe(how: Use) -> Part<Probe, Scope> {
+    probes(how, |probe| probe).one(NO_PROBE)
 }
 
-fn http(node: &Node<'_>, template: &impl Fn(crate::diag::Spanned<String>) -> Template) -> Option<ProbeKind> {
-    let methods = [
-        ("GET", HttpMethod::Get),
-        ("PUT", HttpMethod::Put),
-        ("POST", HttpMethod::Post),
-        ("DELETE", HttpMethod::Delete),
+/// A block with probes that each have a condition.
+pub(super) fn deciding_probes() -> Part<Vec<Probe>, Scope> {
+    probes(Use::GATE, |probe| probe.check(|_, node, _| needs_until(node))).at_least_one(NO_PROBE)
+}
+
+/// A block with one probe that reads a value.
+pub(super) fn value_probe() -> Part<ValueProbe, Scope> {
+    probes(Use::GATE, ValueProbe::parts).one("write one probe with value=\"…\" into it")
+}
+
+/// Reports a probe without a condition.
+pub(super) fn needs_until(probe: &Node<'_>) {
+    if !probe.has_prop("until") {
+        let diag = Diag::at(Code::Missing, probe.span(), "this probe needs `until`").label("no `until`");
+        probe.cx.report(diag.help("add until=\"…\": the condition for the answer"));
+    }
+}
+
+/// Checks that `port=` names a port, or that the module has one if it names none.
+fn check_port(probe: &Probe, node: &Node<'_>, scope: &Scope) {
+    if matches!(probe.kind, ProbeKind::Exec { .. }) {
+        return;
+    }
+    if let Some((name, entry)) = probe.port.clone().zip(node.prop("port")) {
+        scope.param_of(&Spanned::new(name, entry.span), &ParamType::Port, "port");
+    } else if !scope.has_port() {
+        let diag = Diag::at(Code::Missing, node.span(), "this probe needs a port, and the module has none")
+            .label("no parameter has the type port");
+        node.cx.report(diag.help("declare one in `params`: port type=\"port\" default=…"));
+    }
+}
+
+fn http_path() -> Kind<String, Scope> {
+    text().only(|path| {
+        let help = if path.contains("://") {
+            "write only the path and the query: the host and the port are the instance's".to_owned()
+        } else {
+            format!("write \"/{path}\"")
+        };
+        let is_valid = path.starts_with('/') || path.starts_with("{{");
+        ExpectedValue::new("a path that begins with `/`").help(help).unless(is_valid)
+    })
+}
+
+node! {
+    /// What a probe reads beside the metadata of a Kafka cluster.
+    #[derive(Debug, Clone, Default, PartialEq, Eq)]
+    pub struct MetadataProbe(how: Use) in Scope {
+        /// Each partition has `spare`: its replicas beyond `min.insync.replicas`.
+        spare: bool = flag("spare"),
+        /// Also read the quorum of controllers: `body.quorum` has leader, voters and observers, or is none.
+        quorum: bool = flag("quorum"),
+        /// Also read the supported requests: `body.apis`.
+        apis: bool = flag("apis"),
+        /// The broker whose configuration is read.
+        broker: Option<BrokerProbe> = BrokerProbe::parts(how).together(),
+        /// Topics as JSON: `partitions`, `replicas` and the list `topics`. What differs from them is `body.topics`.
+        topics: Option<Template> = prop("topics", template(how.sent)).optional("none"),
+        /// Permissions as JSON: the list `users`, and `undeclared`. What differs from them is `body.acls`.
+        acls: Option<Template> = prop("acls", template(how.sent)).optional("none"),
+        /// The differences of `topics` or `acls` are removed first.
+        change: bool = flag("change"),
+    }
+}
+
+node! {
+    /// The configuration of a broker, in a probe.
+    #[derive(Debug, Clone, PartialEq, Eq)]
+    pub struct BrokerProbe(how: Use) in Scope {
+        /// The id of the broker. Its configuration is `body.configs`.
+        id: Template = prop("broker", template(how.sent)).needed(),
+        /// Changes of that configuration, made first: a JSON object. `null` resets a setting.
+        set: Option<Template> = prop("set", template(how.sent)).optional("none"),
+        /// The changes are made to the defaults of all brokers, in place of the broker's own values.
+        for_all: bool = flag("for-all"),
+    }
+}
+
+node! {
+    /// A request whose answer is a value.
+    #[derive(Debug, Clone, PartialEq, Eq)]
+    pub struct ValueProbe(probe: Part<Probe, Scope>) in Scope {
+        /// The value in the answer.
+        value: Expr = prop("value", expr(names::ANSWER)).needed(),
+        /// The request.
+        probe: Probe = probe,
+    }
+}
+
+node! {
+    /// Probes that must all hold, within a limit.
+    #[derive(Debug, Clone, PartialEq, Eq)]
+    pub struct Gate in Scope {
+        /// How long to wait.
+        within: Duration = prop("within", duration()).or("1m"),
+        /// What must hold.
+        probes: Vec<Probe> = probes(Use::GATE, |probe| probe).at_least_one(NO_PROBE),
+    }
+}
+
+impl Gate {
+    /// Whether the gate must hold twice in a row.
+    pub fn wants_twice(&self) -> bool {
+        self.probes.iter().any(|probe| probe.twice)
+    }
+}
+
+node! {
+    /// A line of `esplan status` for the service as a whole.
+    #[derive(Debug, Clone)]
+    pub struct StatusLine in Scope {
+        /// Its text, over the answer.
+        show: Template = prop("show", template(names::ANSWER)).needed(),
+        /// The request.
+        probe: Probe = one_probe(Use::GATE),
+    }
+}
+
+/// The request of a probe.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum ProbeKind {
+    /// An HTTP request to the instance's own address.
+    Http {
+        /// The verb.
+        method: HttpMethod,
+        /// Path and query, a template.
+        path: Template,
+        /// A JSON body, a template.
+        body: Option<Template>,
+        /// Path and query of a second `GET` after a success, a template. Conditions see its JSON as `also`.
+        also: Option<Template>,
+    },
+    /// A TCP connection: what to send, then everything until the end of the stream or 64 KiB.
+    Tcp {
+        /// Text to send, with a line end added; `None` only connects.
+        send: Option<Template>,
+    },
+    /// A program on the host, as the role's user, without a shell.
+    Exec {
+        /// The words of the command, templates.
+        command: Vec<Template>,
+    },
+    /// A Metadata request of the Kafka protocol: `body` has brokers, controller and partitions.
+    Kafka(Box<MetadataProbe>),
+}
+
+/// Which instances of the service a probe is sent to.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum ProbeOn {
+    /// The instance in question.
+    SelfInstance,
+    /// The first instance of the service that answers.
+    Any,
+    /// Every instance of the service; each answer must satisfy the expression.
+    Each,
+    /// Every instance of the service; one expression checks all answers, as the list `answers`.
+    All,
+    /// The instance for which `last` of `rolling` holds.
+    Leader,
+}
+
+impl ProbeOn {
+    const WORDS: &[(&str, Self)] = &[
+        ("self", Self::SelfInstance),
+        ("any", Self::Any),
+        ("each", Self::Each),
+        ("all", Self::All),
+        ("leader", Self::Leader),
     ];
-    if node.arg_count() == 0 {
-        node.arg::<String>(0, "a method and a path");
-    }
-    let method = node.arg_with("the method", |raw| one_of(raw, &methods));
-    let path = if node.arg_count() == 1 && method.is_some() {
-        node.arg::<String>(1, "a path")
-    } else {
-        node.opt_arg::<String>(1, "the path")
-    };
-    if let Some(path) = path.as_ref().filter(|path| !path.starts_with('/') && !path.starts_with("{{")) {
-        let message = format!("the path can't be \"{}\"", super::super::report::shown(&path.value));
-        node.cx.report(
-            Diag::at(Code::WrongType, path.span, message).label("expected a path that begins with `/`").help(
-                match path.split_once("://") {
-                    Some(_) => "write only the path and the query: the host and the port are the instance's".to_owned(),
-                    None => format!("write \"/{}\"", path.value),
-                },
-            ),
-        );
-    }
-    let body = node.prop::<String>("body").map(template);
-    let also = node.prop::<String>("also").map(template);
-    Some(ProbeKind::Http { method: method?.value, path: template(path?), body, also })
+}
+
+/// How the text of an answer becomes data.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Parse {
+    /// `text` alone; for HTTP also `body` when it is JSON.
+    #[default]
+    Auto,
+    /// Lines of `key: value`, `key=value` or `key<blank>value` become the map `kv`.
+    KeyValue,
+    /// JSON becomes `body`.
+    Json,
+}
+
+impl Parse {
+    const WORDS: &[(&str, Self)] = &[("kv", Self::KeyValue), ("json", Self::Json)];
+}
+
+/// The verb of an HTTP request.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "UPPERCASE")]
+#[expect(missing_docs, reason = "the names are HTTP's own")]
+pub enum HttpMethod {
+    Get,
+    Put,
+    Post,
+    Delete,
+}
+
+impl HttpMethod {
+    const WORDS: &[(&str, Self)] =
+        &[("GET", Self::Get), ("PUT", Self::Put), ("POST", Self::Post), ("DELETE", Self::Delete)];
 }

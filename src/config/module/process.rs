@@ -1,206 +1,139 @@
-//! The sections `files` and `process`.
+//! `process`: the process of an instance, and its limits.
 
-use super::super::reader::Node;
-use super::super::report::duplicate;
-use super::super::scalars::{Capability, Mode, Signal};
-use super::super::values::one_of;
+use super::kinds::{command_words, expr, template};
 use super::names;
-use super::scope::TemplateScope;
-use crate::diag::{Code, Diag, Span, Spanned};
-use crate::model::{FileContent, FileFormat, FileSpec, Name, OnChange, Process, ProcessLimits, Template};
+use super::scope::Scope;
+use super::texts::{Expr, Template};
+use crate::config::read::values::ExpectedValue;
+use crate::config::read::{Kind, Node, Part, arg, child, duration, node, of, parts, prop, props};
+use crate::diag::{Code, Diag, Spanned};
 use indexmap::IndexMap;
 use std::time::Duration;
 
-/// Default permission bits of a file.
-const DEFAULT_MODE: u32 = 0o640;
-/// Default time limit of a stop.
-const DEFAULT_STOP: Duration = Duration::from_mins(2);
-
-pub(super) fn files(node: &Node<'_>, scope: &TemplateScope<'_>) -> Vec<FileSpec> {
-    let mut files: Vec<FileSpec> = Vec::new();
-    let mut places: IndexMap<String, Span> = IndexMap::new();
-    for child in node.children() {
-        let path = Spanned::new(child.name().to_owned(), child.name_span());
-        if let Some(first) = places.get(&path.value) {
-            node.cx.report(duplicate(&format!("the file `{}`", path.value), path.span, *first, "keep one of them"));
+node! {
+    /// The process of an instance. A command without words is one that the module does not have.
+    #[derive(Debug, Clone)]
+    pub struct Process in Scope {
+        /// The program and its arguments; no shell reads them.
+        command: Vec<Template> = child("command", command()).needed(
+            "`process` has no `command`",
+            "nothing to start",
+            "add command \"{{ software }}/bin/…\", or remove `process` if the software is only installed",
+        ),
+        /// For a supervisor: the words before `start PROGRAM`.
+        control: Vec<Template> = child("control", command()).or_empty(),
+        /// A command that runs before each start; the process starts only after its success.
+        "prepare" {
+            /// A word. If the first one is empty, there is no command.
+            prepare: Vec<Template> = command_words().at_least_one(),
         }
-        places.insert(path.value.clone(), path.span);
-        if let Some(file) = file(&child, path, scope) {
-            files.push(file);
+        /// Words that are added at the first start of the whole service.
+        "first-start" {
+            /// A word.
+            first_start: Vec<Template> = command_words().at_least_one(),
+            /// After which changes of versions they are added again, over `from` and `to`.
+            first_start_upgrade: Option<Expr> = prop("upgrade", expr(names::CHANGE)).optional("never"),
         }
-        child.finish();
+        /// A command that tests new files before the instance is switched to them.
+        check: Vec<Template> = child("check", command()).or_empty(),
+        /// Variables of its environment; an empty one is left out.
+        env: IndexMap<String, Template> = environment(),
+        /// How to stop it. It is never killed.
+        "stop" {
+            /// The signal.
+            stop_signal: String = prop("signal", signal()).or("TERM"),
+            /// How long it may take.
+            stop_within: Duration = prop("within", duration()).or("2m"),
+        }
+        /// How it reads changed files with on-change="reload" again.
+        "reload" {
+            /// A command in place of a signal.
+            reload_command: Vec<Template> = command_words().several().check(|_, node, _| signal_or_command(node)),
+            /// The signal.
+            reload_signal: Option<String> = prop("signal", signal()).optional("a command is given"),
+        }
+        /// Resource limits.
+        limits: ProcessLimits = ProcessLimits::parts(),
+        /// Log files, in addition to its output.
+        logs: Vec<Template> = child("log", parts! {
+            /// A file's path.
+            paths = arg("PATH", template(&[])).called("the path of a log file").at_least_one(),
+            => paths
+        }).many().flatten(),
     }
-    node.finish();
-    files
 }
 
-/// The formats of files. In a `text` every changed byte matters.
-const FORMATS: [(&str, Option<FileFormat>); 6] = [
-    ("yaml", Some(FileFormat::Yaml)),
-    ("properties", Some(FileFormat::Properties)),
-    ("ini", Some(FileFormat::Ini)),
-    ("key-value", Some(FileFormat::KeyValue)),
-    ("lines", Some(FileFormat::Lines)),
-    ("text", None),
-];
-
-fn file(node: &Node<'_>, path: Spanned<String>, scope: &TemplateScope<'_>) -> Option<FileSpec> {
-    let template = node.prop::<String>("template");
-    let content = node.prop::<String>("content");
-    let from = node.prop::<Name>("from").filter(|from| scope.has_files(from));
-    let changes = [("restart", OnChange::Restart), ("reload", OnChange::Reload), ("nothing", OnChange::Nothing)];
-    if !node.has_prop("on-change") {
-        let diag = Diag::at(Code::Missing, node.span(), format!("`{}` needs `on-change=…`", path.value))
-            .label("`on-change` is not set")
-            .help("add on-change=\"restart\", \"reload\" or \"nothing\"");
-        node.cx.report(diag);
+node! {
+    /// Limits of a process. `nofile` is raised as far as the hard limit allows.
+    #[derive(Debug, Clone, Default, PartialEq, Eq)]
+    pub struct ProcessLimits in Scope {
+        /// Its limits.
+        "limits" {
+            /// Open files.
+            nofile: Option<u64> = prop("nofile", of()).optional("the host's"),
+            /// Processes.
+            nproc: Option<u64> = prop("nproc", of()).optional("the host's"),
+            /// Whether it may lock all memory.
+            memlock: Option<Expr> = prop("memlock", expr(&[])).optional("the host's"),
+        }
+        /// Linux capabilities of the process. Only root can grant them; otherwise the plan is refused.
+        "capabilities" {
+            /// In the kernel's words, without `CAP_`.
+            capabilities: Vec<String> = arg("NAME", capability()).called("a capability").at_least_one(),
+        }
     }
-    let on_change = node.prop_with("on-change", |raw| one_of(raw, &changes));
-    let said = node.prop_with("format", |raw| one_of(raw, &FORMATS));
-    let format = said.map_or_else(|| FileFormat::of_name(&path.value), |said| said.value);
-    let mode = node.prop::<Mode>("mode").map_or(DEFAULT_MODE, |mode| mode.value.0);
-    let identity = node.flag("identity");
-    let when = node.prop::<String>("when").map(|text| scope.expr(text, &[]));
-    let refuse = |span: Span, message: &str, label: &str, help: &str| {
-        node.cx.report(Diag::at(Code::WrongType, span, message).label(label.to_owned()).help(help.to_owned()));
-        None
-    };
-    if path.split('/').any(|part| part == ".." || part == ".") {
-        return refuse(
-            path.span,
-            "a file's path can't have `.` or `..` in it",
-            "expected a path such as \"conf.d/main.conf\"",
-            "write the path relative to the generation's folder",
-        );
-    }
-    let content = match (template, content) {
-        (None, None) if node.has_prop("from") => FileContent::Given(from?.value),
-        (None, None) if node.flag("scheduled-jobs") => FileContent::ScheduledJobs,
-        (Some(template), None) => {
-            if !scope.has_file(&template) {
-                return None;
-            }
-            FileContent::TemplateFile(template.value)
-        }
-        (None, Some(content)) => FileContent::Inline(scope.template(content, &[])),
-        (Some(_), Some(content)) => {
-            let message = "a file can't have both `template` and `content`";
-            return refuse(content.span, message, "one too many", "keep one of them");
-        }
-        (None, None) => {
-            let diag = Diag::at(Code::Missing, node.span(), format!("the file `{}` has no content", path.value))
-                .label("neither `template` nor `content`")
-                .help("add template=\"NAME\" (a file in the module's folder) or content=\"…\"");
-            node.cx.report(diag);
-            return None;
-        }
-    };
-    let path = scope.template(path, &[]);
-    Some(FileSpec { path, content, format, on_change: on_change?.value, mode, identity, when, span: node.span() })
 }
 
-pub(super) fn process(node: &Node<'_>, scope: &TemplateScope<'_>) -> Option<Process> {
-    let mut body = node.body();
-    let words = |child: &Node<'_>, what: &str| words(child, what, scope);
-    let command = body.one("command").map(|child| words(&child, "a word of the command"));
-    let prepare = body.one("prepare").map(|child| words(&child, "a word of the command")).unwrap_or_default();
-    let (mut first_start, mut first_start_upgrade) = (Vec::new(), None);
-    if let Some(child) = body.one("first-start") {
-        first_start_upgrade = child.prop::<String>("upgrade").map(|text| scope.expr(text, names::CHANGE));
-        first_start = words(&child, "a word of the command");
-    }
-    let check = body.one("check").map(|child| words(&child, "a word of the command")).unwrap_or_default();
-    let control = body.one("control").map(|child| words(&child, "a word of the command")).unwrap_or_default();
-    let env = variables(&body.many("env"), scope);
-    let (mut stop_signal, mut stop_within) = ("TERM".to_owned(), DEFAULT_STOP);
-    if let Some(child) = body.one("stop") {
-        if let Some(signal) = child.prop::<Signal>("signal") {
-            stop_signal = signal.value.0;
+fn signal_or_command(reload: &Node<'_>) {
+    let diag = match (reload.values().next(), reload.has_prop("signal")) {
+        (Some(word), true) => Diag::at(Code::WrongType, word.span, "`reload` can't have both a signal and a command")
+            .label("one too many"),
+        (None, false) if !reload.is_absent() => {
+            Diag::at(Code::Missing, reload.span(), "`reload` needs a signal or a command").label("nothing follows")
         }
-        if let Some(within) = child.prop::<Duration>("within") {
-            stop_within = within.value;
-        }
-        child.finish();
-    }
-    let (mut reload_signal, mut reload_command) = (None, Vec::new());
-    if let Some(child) = body.one("reload") {
-        if child.arg_count() > 0 && !child.has_prop("signal") {
-            reload_command = words(&child, "a word of the command");
-        } else {
-            reload_signal = child.need_prop::<Signal>("signal").map(|signal| signal.value.0);
-            child.finish();
-        }
-    }
-    let mut limits = ProcessLimits::default();
-    if let Some(child) = body.one("limits") {
-        limits.nofile = child.prop::<u64>("nofile").map(|limit| limit.value);
-        limits.nproc = child.prop::<u64>("nproc").map(|limit| limit.value);
-        limits.memlock = child.prop::<String>("memlock").map(|text| scope.expr(text, &[]));
-        child.finish();
-    }
-    if let Some(child) = body.one("capabilities") {
-        let names = child.args::<Capability>(0, "a capability");
-        limits.capabilities = names.into_iter().map(|name| name.value.0).collect();
-        if child.arg_count() == 0 {
-            child.arg::<Capability>(0, "a capability");
-        }
-        child.finish();
-    }
-    let logs = body.many("log").iter().flat_map(|child| words(child, "the path of a log file")).collect();
-    node.finish();
-    let Some(command) = command else {
-        let diag = Diag::at(Code::Missing, node.span(), "`process` has no `command`")
-            .label("nothing to start")
-            .help("add command \"{{ software }}/bin/…\", or remove `process` if the software is only installed");
-        node.cx.report(diag);
-        return None;
+        _ => return,
     };
-    Some(Process {
-        command,
-        prepare,
-        control,
-        first_start,
-        first_start_upgrade,
-        check,
-        env,
-        stop_signal,
-        stop_within,
-        reload_signal,
-        reload_command,
-        limits,
-        logs,
+    reload.cx.report(diag.help("write either reload signal=\"HUP\", or reload \"PROGRAM\" \"ARGUMENT\""));
+}
+
+/// A signal's name without `SIG`.
+fn signal() -> Kind<String, Scope> {
+    const NAMES: &[&str] = &["TERM", "INT", "QUIT", "HUP", "USR1", "USR2"];
+    let help = "use TERM, INT, QUIT, HUP, USR1 or USR2; es_cluster never kills a process";
+    listed_word("a signal such as \"TERM\"", NAMES, help.to_owned())
+}
+
+/// A Linux capability that services need: its name in lowercase, without `CAP_`.
+fn capability() -> Kind<String, Scope> {
+    const NAMES: &[&str] = &["net_raw", "net_admin", "net_bind_service", "sys_nice", "ipc_lock", "sys_ptrace"];
+    let help = format!("use {}; with most others a service could make itself root", NAMES.join(", "));
+    listed_word("a capability such as \"net_raw\"", NAMES, help)
+}
+
+fn listed_word(what: &'static str, words: &'static [&'static str], help: String) -> Kind<String, Scope> {
+    Kind::new(what, move |raw| {
+        let word = raw.value.as_string().filter(|word| words.contains(word));
+        word.map(str::to_owned).ok_or_else(|| ExpectedValue::new(what).help(&help))
     })
 }
 
-/// The words of a command.
-pub(super) fn words(node: &Node<'_>, what: &str, scope: &TemplateScope<'_>) -> Vec<Template> {
-    let words = node.args::<String>(0, what).into_iter().map(|text| scope.template(text, &[])).collect();
-    if node.arg_count() == 0 {
-        node.arg::<String>(0, what);
-    }
-    node.finish();
-    words
+/// The content of a node that is a command.
+pub(super) fn command() -> Part<Vec<Template>, Scope> {
+    command_words().at_least_one().about("A word.")
 }
 
-/// Variables of an environment.
-pub(super) fn variables(nodes: &[Node<'_>], scope: &TemplateScope<'_>) -> IndexMap<String, Template> {
-    let mut env: IndexMap<String, Template> = IndexMap::new();
-    for node in nodes {
-        for (name, value) in node.props::<String>() {
-            if !is_variable(&name) {
-                let message = format!("`{}` can't be a variable's name", name.value);
-                let diag = Diag::at(Code::BadName, name.span, message);
-                node.cx.report(diag.label("expected letters, digits and '_', and no digit first"));
-                continue;
+/// The nodes `env`.
+pub(super) fn environment() -> Part<IndexMap<String, Template>, Scope> {
+    let variables = props("VARIABLE", template(&[])).about("Its value.").and_then(|variables, node, _| {
+        let checked = |(name, value): (Spanned<String>, Template)| {
+            let allowed = |c: char| c.is_ascii_alphanumeric() || c == '_';
+            if name.chars().all(allowed) && name.starts_with(|c: char| !c.is_ascii_digit()) {
+                return Some((name.value, value));
             }
-            env.insert(name.value, scope.template(value, &[]));
-        }
-        node.finish();
-    }
-    env
-}
-
-fn is_variable(name: &str) -> bool {
-    let allowed = |c: char| c.is_ascii_alphanumeric() || c == '_';
-    name.chars().all(allowed) && name.starts_with(|c: char| c.is_ascii_alphabetic() || c == '_')
+            let diag = Diag::at(Code::BadName, name.span, format!("`{name}` can't be a variable's name"));
+            node.cx.fail(diag.label("expected letters, digits and '_', and no digit first"))
+        };
+        Some(variables.into_iter().filter_map(checked).collect::<Vec<_>>())
+    });
+    child("env", variables).many().flatten()
 }

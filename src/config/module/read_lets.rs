@@ -1,19 +1,20 @@
 //! Reads the nodes `let NAME "expression"`, and replaces the names of expressions in other expressions.
 
-use super::super::reader::{Cx, Node};
-use super::super::report::duplicate;
 use super::lets::{Let, TextNames};
 use super::names::{self, snake};
-use super::scope::TemplateScope;
+use super::scope::Scope;
+use crate::config::read::report::duplicate;
+use crate::config::read::values::{ExpectedValue, FromKdl};
+use crate::config::read::{Child, Cx, Kind, arg, child, parts, text};
 use crate::diag::{Code, Diag, SourceId, Spanned};
 use crate::expr;
-use crate::model::Name;
+use crate::primitives::Name;
 use indexmap::IndexMap;
 use std::cell::Cell;
 use std::collections::BTreeSet;
 
 /// An expression as written in the file.
-struct WrittenLet {
+pub(super) struct WrittenLet {
     name: Spanned<String>,
     parameters: Vec<String>,
     text: Spanned<String>,
@@ -24,25 +25,36 @@ struct WrittenLet {
 /// Expressions by their names in templates.
 type WrittenLets = IndexMap<String, WrittenLet>;
 
-impl TemplateScope<'_> {
-    /// Reads the module's named expressions. Texts that use them must be read later.
-    pub(super) fn read_lets(&mut self, nodes: &[Node<'_>]) {
+/// The nodes `let`.
+pub(super) fn named_expression() -> Child<WrittenLet, ()> {
+    let content = parts! {
+        /// Its name, or `"name(a, b)"` with parameters; `my-rows` is `my_rows` in expressions.
+        head = arg("NAME", head().spanned()).called("a name").needed(),
+        /// The expression. It may name others.
+        text = arg("EXPR", text().is("an expression").spanned()).needed(),
+        => {
+            let Spanned { value: (name, parameters), span } = head;
+            WrittenLet { name: Spanned::new(snake(name.as_str()), span), parameters, text, used: None }
+        }
+    };
+    child("let", content)
+}
+
+impl Scope {
+    /// Adds the module's named expressions. Texts that use them must be read later.
+    pub(super) fn add_lets(&mut self, lets: Vec<WrittenLet>) {
         let mut written = WrittenLets::new();
-        for node in nodes {
-            let head = head(node);
-            let text = node.arg::<String>(1, "an expression");
-            node.finish();
-            let (Some((name, parameters)), Some(text)) = (head, text) else { continue };
-            let name = name.map(|name| snake(name.as_str()));
+        for one in lets {
+            let name = &one.name;
             if let Some(first) = written.get(&name.value) {
                 let what = format!("`let {}`", name.value);
-                node.cx.report(duplicate(&what, name.span, first.name.span, "give one of them another name"));
+                self.cx.report(duplicate(&what, name.span, first.name.span, "give one of them another name"));
             } else if self.is_taken(&name.value) || self.lets.has(&name.value) {
                 let message = format!("`{}` is already a parameter or a variable", name.value);
                 let diag = Diag::at(Code::BadName, name.span, message).label("this name is taken");
-                node.cx.report(diag.help("choose another name; `esplan manual modules` lists the variables"));
+                self.cx.report(diag.help("choose another name; `esplan manual modules` lists the variables"));
             } else {
-                written.insert(name.value.clone(), WrittenLet { name, parameters, text, used: None });
+                written.insert(name.value.clone(), one);
             }
         }
         let all: Vec<String> = written.keys().cloned().collect();
@@ -80,7 +92,7 @@ impl TemplateScope<'_> {
             let is_free = |one: &WrittenLet| !one.used.iter().flatten().any(|name| waiting.contains_key(name));
             let free = waiting.values().position(is_free);
             let Some((called, one)) = free.and_then(|index| waiting.shift_remove_index(index)) else {
-                report_circle(&waiting, self.cx);
+                report_circle(&waiting, &self.cx);
                 for (called, WrittenLet { name, parameters, .. }) in waiting {
                     let broken =
                         Let { name, parameters, expression: None, needs: BTreeSet::new(), used: Cell::new(true) };
@@ -111,8 +123,8 @@ impl TemplateScope<'_> {
         }
         let is_variable = |name: &&String| !self.lets.has(name);
         let known: Vec<&str> = used.iter().chain(needs).filter(is_variable).map(String::as_str).collect();
-        let names = TextNames { used: &used, known: &known, loose: self.is_loose() };
-        let complete = self.lets.put_into(one.text, names, false, self.cx);
+        let names = TextNames { used: &used, known: &known, loose: self.loose };
+        let complete = self.lets.put_into(one.text, names, false, &self.cx);
         Some(expr::on_one_line(&complete.value))
     }
 
@@ -127,26 +139,24 @@ impl TemplateScope<'_> {
 }
 
 /// The name of an expression and its parameters: `lags` or `lags(partition)`.
-fn head(node: &Node<'_>) -> Option<(Spanned<Name>, Vec<String>)> {
-    if !node.peek_arg().is_some_and(|head| head.contains('(')) {
-        return Some((node.arg(0, "a name")?, Vec::new()));
-    }
-    let head = node.arg::<String>(0, "a name")?;
-    let is_word = |word: &str| {
-        word.starts_with(|c: char| c.is_ascii_lowercase())
-            && word.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
-    };
-    let read = head.strip_suffix(')').and_then(|head| head.split_once('(')).and_then(|(name, parameters)| {
-        let parameters: Vec<String> = parameters.split(',').map(|parameter| snake(parameter.trim())).collect();
-        let differ = parameters.iter().collect::<BTreeSet<_>>().len() == parameters.len();
-        let name = Name::new(name).ok().filter(|_| differ && parameters.iter().all(|parameter| is_word(parameter)))?;
-        Some((Spanned::new(name, head.span), parameters))
-    });
-    if read.is_none() {
-        let diag = Diag::at(Code::BadName, head.span, "this is not a name with parameters");
-        node.cx.report(diag.label("expected different words in the brackets").help("write let \"name(a, b)\" \"…\""));
-    }
-    read
+fn head() -> Kind<(Name, Vec<String>), ()> {
+    Kind::new(Name::WHAT, |raw| {
+        let Some((name, rest)) = raw.value.as_string().and_then(|head| head.split_once('(')) else {
+            return Ok((Name::from_kdl(raw)?, Vec::new()));
+        };
+        let is_word = |word: &String| {
+            word.starts_with(|c: char| c.is_ascii_lowercase())
+                && word.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
+        };
+        let are_valid = |parameters: &Vec<String>| {
+            parameters.iter().all(is_word) && parameters.iter().collect::<BTreeSet<_>>().len() == parameters.len()
+        };
+        let parameters = rest.strip_suffix(')').map(|list| list.split(',').map(str::trim).map(snake).collect());
+        Name::new(name).ok().zip(parameters.filter(are_valid)).ok_or_else(|| {
+            let expected = ExpectedValue::new("a name with parameters: different words in the brackets");
+            ExpectedValue { code: Code::BadName, ..expected }.help("write let \"name(a, b)\" \"…\"")
+        })
+    })
 }
 
 /// Reports one circle among expressions that need each other.

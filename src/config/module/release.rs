@@ -1,41 +1,40 @@
-//! Notes of the release that a module's text comes from.
+//! What a release of es_cluster says about a module: the versions that its tests run, what it has fixed, and how a first
+//! platform uses the module.
 
-use super::super::body::Body;
-use super::super::reader::Node;
-use super::super::report::no_module;
-use crate::model::{ModuleName, ReleaseNotes, Starter, Version};
+use super::kinds::sentence;
+use super::scope::Scope;
+use crate::config::read::{Kind, arg, child, flag, node, prop, text, version};
+use crate::primitives::{ModuleName, Version};
 
-/// Takes the nodes `tested`, `fixed` and `starter`.
-pub(super) fn notes(body: &mut Body<'_>, modules: &[&str]) -> ReleaseNotes {
-    let tested = body.one("tested").map(|node| {
-        let versions = node.args::<Version>(0, "a version");
-        node.finish();
-        versions.into_iter().map(|version| version.value).collect()
-    });
-    let fixed = body.many("fixed");
-    let fixes = fixed.iter().filter_map(|node| {
-        let text = node.arg::<String>(0, "one sentence");
-        node.finish();
-        text.map(|text| text.value)
-    });
-    ReleaseNotes {
-        tested: tested.unwrap_or_default(),
-        fixes: fixes.collect(),
-        starter: body.one("starter").map(|node| starter(&node, modules)),
+node! {
+    /// Notes of the release that a module's text comes from.
+    #[derive(Debug, Clone, Default, PartialEq, Eq)]
+    pub struct ReleaseNotes in Scope {
+        /// Versions that the tests of es_cluster run, the newest first.
+        tested: Vec<Version> = child("tested", arg("VERSION", version()).several().about("A version.")).or_empty(),
+        /// What was fixed in the module. Plans with an older pinned text show it.
+        fixes: Vec<String> = child("fixed", sentence()).many(),
+        /// `esplan init` can use the module in a first platform.
+        starter: Option<Starter> = child("starter", Starter::parts()).optional(),
     }
 }
 
-fn starter(node: &Node<'_>, modules: &[&str]) -> Starter {
-    let with = node.prop::<String>("with");
-    let usual = node.flag("usual");
-    let sandbox = node.prop::<String>("sandbox").map(|lines| lines.value).unwrap_or_default();
-    node.finish();
-    let mut names = Vec::new();
-    for name in with.iter().flat_map(|with| with.split_whitespace()) {
-        match ModuleName::new(name) {
-            Ok(module) if modules.contains(&name) => names.push(module),
-            _ => node.cx.report(no_module(name, node.span(), modules)),
-        }
+node! {
+    /// The module's role in a first platform.
+    #[derive(Debug, Clone, Default, PartialEq, Eq)]
+    pub struct Starter in Scope {
+        /// Modules that it can't do without.
+        with: Vec<ModuleName> = prop("with", modules_in_one_text()).or_empty("none"),
+        /// It is there unless the services are named.
+        usual: bool = flag("usual"),
+        /// Lines of its role on sandbox hosts, which share one machine.
+        sandbox: String = prop("sandbox", text()).or_empty("none"),
     }
-    Starter { with: names, usual, sandbox }
+}
+
+fn modules_in_one_text() -> Kind<Vec<ModuleName>, Scope> {
+    text().is("modules separated by blanks").and_then(|names, _, scope: &Scope| {
+        let known = names.split_whitespace().filter(|name| scope.has_module(name, names.span));
+        Some(known.filter_map(|name| ModuleName::new(name).ok()).collect())
+    })
 }

@@ -1,212 +1,133 @@
-//! Settings, the rules of a rolling change, settled state, status lines.
+//! `strategy` and `rolling`: how the instances of a service change, and the actions around a restart.
 
-use super::super::reader::Node;
-use super::super::report::{duplicate, suggest};
-use super::super::values::Literal;
-use super::super::values::one_of;
+use super::kinds::{expr, setting_value};
 use super::names;
-use super::probe::{Use, only, probe, several};
-use super::rules::condition;
-use super::scope::TemplateScope;
-use crate::diag::{Code, Diag, Spanned};
-use crate::model::{
-    Hook, Name, Per, Probe, Repair, Rolling, ServiceSetting, SettingWaiver, Settled, Share, StatusLine, Strategy,
-    ValueProbe,
-};
-use indexmap::IndexMap;
+use super::probe::{Probe, Use, deciding_probes, one_probe};
+use super::scope::Scope;
+use super::texts::Expr;
+use crate::config::read::{Part, arg, child, flag, kinds_of, node, of, one_of, parts, prop, share};
+use crate::primitives::{Name, Share};
+use serde::Serialize;
 
-/// The settings of a module by name.
-pub(super) type ModuleSettings = IndexMap<Name, ServiceSetting>;
-
-pub(super) fn settings(nodes: Vec<Node<'_>>, scope: &TemplateScope<'_>) -> ModuleSettings {
-    let mut settings = ModuleSettings::new();
-    for node in nodes {
-        let name = node.arg_as::<Name>("the setting's name");
-        let mut body = node.body();
-        let read = part(&mut body.one("read"), &node, "read").and_then(|child| ask(&child, scope));
-        let write = part(&mut body.one("write"), &node, "write").and_then(|child| {
-            let probe = only(&child, scope, Use::WRITE);
-            child.finish();
-            probe
-        });
-        node.finish();
-        let (Some(name), Some(read), Some(write)) = (name, read, write) else { continue };
-        if let Some(first) = settings.get(&name.value) {
-            let what = format!("the setting `{}`", name.value);
-            node.cx.report(duplicate(&what, node.span(), first.span, "keep one of them"));
-            continue;
-        }
-        settings.insert(name.value, ServiceSetting { read, write, span: node.span() });
-    }
-    settings
+/// How the instances of a service change.
+#[derive(Debug, Clone)]
+pub enum Strategy {
+    /// One after the other.
+    Rolling,
+    /// All are stopped before the first one starts.
+    Recreate {
+        /// Only when the version changes.
+        on_version_only: bool,
+    },
 }
 
-fn part<'a>(child: &mut Option<Node<'a>>, node: &Node<'_>, name: &str) -> Option<Node<'a>> {
-    if child.is_none() {
-        let diag = Diag::at(Code::Missing, node.span(), format!("a setting needs `{name}`"))
-            .label(format!("no `{name}`"))
-            .help(format!("add {name} {{ http … }}"));
-        node.cx.report(diag);
-    }
-    child.take()
-}
-
-/// A probe whose answer is a value.
-pub(super) fn ask(node: &Node<'_>, scope: &TemplateScope<'_>) -> Option<ValueProbe> {
-    let children = node.children();
-    let value = children.first().and_then(|child| child.need_prop::<String>("value"));
-    let value = value.map(|text| scope.expr(text, names::ANSWER));
-    let probe = children.first().and_then(|child| probe(child, scope, Use::GATE));
-    if children.len() != 1 {
-        let diag = Diag::at(Code::Missing, node.span(), format!("`{}` takes one probe", node.name()))
-            .label("expected one probe");
-        node.cx.report(diag.help("write one probe with value=\"…\" into it"));
-    }
-    node.finish();
-    Some(ValueProbe { probe: probe?, value: value? })
-}
-
-pub(super) fn strategy(node: Option<Node<'_>>) -> Strategy {
-    let Some(node) = node else { return Strategy::Rolling };
-    let recreate = node.choice(&[("rolling", false), ("recreate", true)]).unwrap_or_default();
-    let on_version_only = if recreate { node.flag("on-version-only") } else { false };
-    node.finish();
-    if recreate { Strategy::Recreate { on_version_only } } else { Strategy::Rolling }
-}
-
-pub(super) fn rolling(node: Option<Node<'_>>, scope: &TemplateScope<'_>, settings: &ModuleSettings) -> Rolling {
-    let mut rolling = Rolling {
-        max_unavailable: Share::Count(1),
-        per: Per::Instance,
-        last: Vec::new(),
-        before_stop: Vec::new(),
-        after_ready: Vec::new(),
-        no_return: None,
-        no_return_of_files: None,
+/// The content of `strategy`.
+pub(super) fn strategy() -> Part<Strategy, Scope> {
+    let strategy = parts! {
+        /// With `recreate` all instances stop; then one starts, then the rest.
+        recreates = arg("WHAT", one_of(&[("rolling", false), ("recreate", true)])).without_node("rolling"),
+        /// Only recreate when the version changes.
+        on_version_only = flag("on-version-only"),
+        => if recreates { Strategy::Recreate { on_version_only } } else { Strategy::Rolling }
     };
-    let Some(node) = node else { return rolling };
-    let mut body = node.body();
-    if let Some(child) = body.one("max-unavailable") {
-        if let Some(count) = child.arg::<Share>(0, "the number that may be down at the same time") {
-            if count.value == Share::Count(0) {
-                let diag = Diag::at(Code::WrongType, count.span, "`max-unavailable` can't be 0");
-                node.cx.report(diag.label("expected 1 or more").help("with 0 no instance could ever be changed"));
-            } else {
-                rolling.max_unavailable = count.value;
-            }
+    strategy.check(|strategy, node, _| {
+        if matches!(strategy, Strategy::Rolling) {
+            node.takes_no_prop("on-version-only", "for a rolling change");
         }
-        let per = [("instance", Per::Instance), ("host", Per::Host)];
-        if let Some(per) = child.prop_with("per", |raw| one_of(raw, &per)) {
-            rolling.per = per.value;
-        }
-        child.finish();
-    }
-    if let Some(child) = body.one("last") {
-        rolling.last = several(&child, scope, Use::RULE).unwrap_or_default();
-        child.finish();
-    }
-    rolling.before_stop = body.one("before-stop").map(|child| hooks(&child, scope, settings)).unwrap_or_default();
-    rolling.after_ready = body.one("after-ready").map(|child| hooks(&child, scope, settings)).unwrap_or_default();
-    if let Some(child) = body.one("no-return") {
-        let text = child.arg::<String>(0, "an expression over `from` and `to`");
-        rolling.no_return = text.map(|text| scope.expr(text, names::CHANGE));
-        rolling.no_return_of_files = child.prop::<String>("files").map(|text| scope.expr(text, names::FILES));
-        child.finish();
-    }
-    node.finish();
-    rolling
+    })
 }
 
-fn hooks(node: &Node<'_>, scope: &TemplateScope<'_>, settings: &ModuleSettings) -> Vec<Hook> {
-    let hooks = node.body().rest().iter().filter_map(|child| hook(child, scope, settings)).collect();
-    node.finish();
-    hooks
+node! {
+    /// Rules for a rolling change.
+    #[derive(Debug, Clone)]
+    pub struct Rolling in Scope {
+        /// How many may be down at the same time.
+        "max-unavailable" {
+            max_unavailable: Share = arg("SHARE", share("with 0 no instance could ever be changed")).without_node("1"),
+            /// What is counted.
+            per: Per = prop("per", one_of(&[("instance", Per::Instance), ("host", Per::Host)])).or("instance"),
+        }
+        // It is looked up before each batch.
+        /// The instance for which one of these holds changes last.
+        last: Vec<Probe> = child("last", deciding_probes()).or_empty(),
+        /// Actions before an instance is stopped.
+        before_stop: Vec<Hook> = child("before-stop", hooks()).or_empty(),
+        // They run after `ready` and before `healthy`.
+        /// Actions when it serves again.
+        after_ready: Vec<Hook> = child("after-ready", hooks()).or_empty(),
+        // Their canary is not rolled back.
+        /// Changes of versions with a point of no return.
+        "no-return" {
+            /// Over the versions `from` and `to`.
+            no_return: Option<Expr> = arg("EXPR", expr(names::CHANGE)).needed().or_none(),
+            /// The same for a change that keeps the version, over `was`, the files of the current generation.
+            no_return_of_files: Option<Expr> = prop("files", expr(names::FILES)).optional("never"),
+        }
+    }
 }
 
-fn hook(node: &Node<'_>, scope: &TemplateScope<'_>, settings: &ModuleSettings) -> Option<Hook> {
-    let when = || node.prop::<String>("when").map(|text| scope.expr(text, &[]));
-    let hook = match node.name() {
-        "set" => {
-            let setting = known(node, settings);
-            let to = node.need_prop::<Literal>("to");
-            let when = when();
-            setting.zip(to).map(|(setting, to)| Hook::Set { setting, to: to.value.0, when })
-        }
-        "restore" => known(node, settings).map(|setting| Hook::Restore { setting }),
-        _ => {
-            let best_effort = node.flag("best-effort");
-            let tries = node.prop::<u32>("tries").map_or(1, |tries| tries.value.clamp(1, 100));
-            let when = when();
-            let probe: Option<Probe> = only(node, scope, Use::GATE);
-            probe.map(|probe| Hook::Call { probe: Box::new(probe), best_effort, tries, when })
-        }
+/// What `max-unavailable` counts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Per {
+    /// Instances of the service.
+    Instance,
+    /// Hosts: all instances of the service on one host count once.
+    Host,
+}
+
+/// An action before or after the restart of an instance.
+#[derive(Debug, Clone)]
+pub enum Hook {
+    /// Saves the setting as an undo record, then writes the value.
+    Set {
+        /// Which of [`super::Module::settings`].
+        setting: Name,
+        /// The value, a JSON literal.
+        to: serde_json::Value,
+        /// An expression over the instance's context.
+        when: Option<Expr>,
+    },
+    /// Restores a saved setting, and removes the undo record.
+    Restore {
+        /// Which of [`super::Module::settings`].
+        setting: Name,
+    },
+    /// A request.
+    Call {
+        /// The request. Its `until` is the condition for success.
+        probe: Box<Probe>,
+        /// A failure is recorded, and does not stop the rollout.
+        best_effort: bool,
+        /// How many tries.
+        tries: u32,
+        /// An expression over the instance's context.
+        when: Option<Expr>,
+    },
+}
+
+fn hooks() -> Part<Vec<Hook>, Scope> {
+    let when = || prop("when", expr(&[])).optional("always").about("Whether it applies to the instance.");
+    let set = parts! {
+        setting = setting_value(),
+        /// Its value.
+        to = prop("to", of()).needed(),
+        when = when(),
+        => Hook::Set { setting, to, when }
     };
-    node.finish();
-    hook
-}
-
-/// The setting that a node names, if the module has it.
-pub(super) fn known(node: &Node<'_>, settings: &ModuleSettings) -> Option<Name> {
-    there(node, node.arg_as::<Name>("the name of a setting")?, settings)
-}
-
-/// Like [`known`], for a setting that a property names.
-pub(super) fn known_prop(node: &Node<'_>, settings: &ModuleSettings) -> Option<Name> {
-    there(node, node.need_prop::<Name>("setting")?, settings)
-}
-
-fn there(node: &Node<'_>, name: Spanned<Name>, settings: &ModuleSettings) -> Option<Name> {
-    if settings.contains_key(&name.value) {
-        return Some(name.value);
-    }
-    let known: Vec<&str> = settings.keys().map(Name::as_str).collect();
-    let diag = Diag::at(Code::Unresolved, name.span, format!("the module has no setting `{}`", name.value));
-    node.cx.report(if known.is_empty() {
-        diag.label("no such setting").help("declare it: setting \"name\" { read { … }; write { … }; }")
-    } else {
-        suggest(diag, name.as_str(), &known, "no such setting")
-    });
-    None
-}
-
-pub(super) fn settled(node: &Node<'_>, scope: &TemplateScope<'_>, settings: &ModuleSettings) -> Vec<Settled> {
-    let mut settled = Vec::new();
-    for child in node.body().rest() {
-        let setting = known(&child, settings);
-        let expect = condition(&child, "until", "expect").map(|(text, _)| scope.expr(text, &["value"]));
-        // A value that depends on the instances is an expression, any other is a literal.
-        let repair = if child.has_prop("value") {
-            child.prop::<String>("value").map(|text| Repair::Worked(scope.expr(text, &["value"])))
-        } else {
-            child.need_prop::<Literal>("repair").map(|literal| Repair::To(literal.value.0))
-        };
-        let (majority, at_start) = (child.flag("majority"), child.flag("at-start"));
-        let waiver = child.prop::<Name>("waiver").map(|name| name.value);
-        let says = child.prop::<String>("says").map(|text| scope.template(text, &["value"]));
-        child.finish();
-        if waiver.is_some() != says.is_some() {
-            let diag = Diag::at(Code::Missing, child.span(), "`waiver` and `says` must be given together");
-            child.cx.report(diag.label("one of them is missing").help("say what can't be taken back: says=\"…\""));
-        }
-        let waiver = waiver.zip(says).map(|(name, says)| SettingWaiver { name, says });
-        if let (Some(setting), Some(expect), Some(repair)) = (setting, expect, repair) {
-            settled.push(Settled { setting, expect, repair, majority, at_start, waiver });
-        }
-    }
-    node.finish();
-    settled
-}
-
-pub(super) fn status(node: &Node<'_>, scope: &TemplateScope<'_>) -> Vec<StatusLine> {
-    let mut lines = Vec::new();
-    for child in node.body().rest() {
-        let show = child.need_prop::<String>("show").map(|text| scope.template(text, names::ANSWER));
-        let probe = only(&child, scope, Use::GATE);
-        child.finish();
-        if let (Some(show), Some(probe)) = (show, probe) {
-            lines.push(StatusLine { probe, show });
-        }
-    }
-    node.finish();
-    lines
+    let call = parts! {
+        /// A failure does not stop the rollout.
+        best_effort = flag("best-effort"),
+        /// How often to try.
+        tries = prop("tries", of().map(|tries: u32| tries.clamp(1, 100))).or("1"),
+        when = when(),
+        probe = one_probe(Use::GATE).map(Box::new),
+        => Hook::Call { probe, best_effort, tries, when }
+    };
+    let kinds = vec![
+        child("set", set).about("Writes a setting. `restore` brings back the old value."),
+        child("restore", setting_value().map(|setting| Hook::Restore { setting })).about("Restores a setting."),
+        child("call", call).about("Sends a request to the service."),
+    ];
+    kinds_of("action", kinds).many()
 }

@@ -1,64 +1,64 @@
 //! Checks the syntax and the names of a module's templates and expressions.
 
-use super::super::reader::{Cx, Node};
-use super::super::report::suggest;
 use super::lets::{Lets, TextNames, placeless};
 use super::names::{self, snake};
+use super::param_types::{Param, ParamType};
+use super::texts::{Expr, Template};
 use super::{export_names, filters};
+use crate::config::read::Cx;
+use crate::config::read::report::{no_module, suggest};
 use crate::diag::{Code, Diag, Span, Spanned};
 use crate::expr;
-use crate::model::{Expr, FileContent, Module, ModuleName, Name, Param, Probe, ProbeOn, Template};
+use crate::primitives::{ModuleName, Name};
 use indexmap::IndexMap;
+use std::cell::OnceCell;
 use std::collections::BTreeSet;
 
-/// The names that a module's templates may use.
-#[derive(Debug)]
-pub(super) struct TemplateScope<'a> {
-    pub(super) cx: &'a Cx,
-    instance: BTreeSet<String>,
-    /// A mistake elsewhere may hide names, so unknown names are not reported.
-    loose: bool,
-    files: BTreeSet<String>,
-    ports: BTreeSet<String>,
-    port_params: Vec<String>,
-    file_params: Vec<String>,
+/// What the nodes of a module can refer to.
+#[derive(Debug, Default)]
+pub(crate) struct Scope {
+    pub(super) cx: Cx,
+    /// The module's name.
+    pub(super) name: Option<Spanned<ModuleName>>,
+    pub(super) params: IndexMap<Name, Param>,
     pub(super) lets: Lets,
     /// The names that `uses` gives to other services.
     pub(super) used_services: Vec<String>,
+    /// The paths in `files`, once it has been read without a mistake.
+    pub(super) file_paths: OnceCell<Vec<String>>,
+    /// The names of the settings, once they have been read.
+    pub(super) settings: OnceCell<Vec<Name>>,
+    /// A mistake elsewhere may hide names, so unknown names are not reported.
+    pub(super) loose: bool,
+    /// The names that all texts about an instance can use.
+    instance: BTreeSet<String>,
+    /// All modules that exist.
+    modules: Vec<String>,
+    /// The files in the module's folder.
+    templates: BTreeSet<String>,
 }
 
-impl<'a> TemplateScope<'a> {
+impl Scope {
+    /// `required` are the modules that it requires, `modules` all that exist.
     pub(super) fn new(
-        cx: &'a Cx,
+        cx: &Cx,
         module: &Spanned<ModuleName>,
-        params: &IndexMap<Name, Param>,
-        params_whole: bool,
-        requires: &[Node<'_>],
+        params: IndexMap<Name, Param>,
+        required: &[&str],
         modules: &[&str],
-        files: &IndexMap<String, Template>,
+        templates: &IndexMap<String, Template>,
     ) -> Self {
-        let mut instance: BTreeSet<String> = names::INSTANCE.iter().map(|name| (*name).to_owned()).collect();
-        instance.extend(params.keys().map(|name| snake(name.as_str())));
-        // `peek_arg` does not mark arguments as read: `requires` is decoded later, and then reports its own mistakes.
-        instance.extend(requires.iter().filter_map(Node::peek_arg).map(snake));
-        let loose = !params_whole || requires.iter().filter_map(Node::peek_arg).any(|name| !modules.contains(&name));
-        let is_port = |param: &Param| param.kind == crate::model::ParamType::Port;
-        let port_params: Vec<String> =
-            params.iter().filter(|(_, param)| is_port(param)).map(|(name, _)| name.as_str().to_owned()).collect();
+        let declared = params.keys().map(Name::as_str).chain(required.iter().copied());
+        let instance = names::INSTANCE.iter().copied().chain(declared).map(snake).collect();
         Self {
-            cx,
+            cx: cx.clone(),
+            name: Some(module.clone()),
             lets: Lets::of(module, &instance),
+            modules: modules.iter().map(ToString::to_string).collect(),
+            templates: templates.keys().cloned().collect(),
             instance,
-            loose,
-            files: files.keys().cloned().collect(),
-            file_params: params
-                .iter()
-                .filter(|(_, param)| param.kind == crate::model::ParamType::Files)
-                .map(|(name, _)| name.as_str().to_owned())
-                .collect(),
-            ports: params.keys().map(|name| name.as_str().to_owned()).collect(),
-            port_params,
-            used_services: Vec::new(),
+            params,
+            ..Self::default()
         }
     }
 
@@ -68,18 +68,13 @@ impl<'a> TemplateScope<'a> {
     }
 
     /// Whether the module has a parameter of type port, or a mistake may hide one.
-    pub(super) const fn has_port(&self) -> bool {
-        self.loose || !self.port_params.is_empty()
+    pub(super) fn has_port(&self) -> bool {
+        self.loose || self.params.values().any(|param| param.kind == ParamType::Port)
     }
 
     /// Whether all texts about an instance can use this name.
     pub(super) fn is_of_instance(&self, name: &str) -> bool {
         self.instance.contains(name)
-    }
-
-    /// Whether a mistake may hide names, so that unknown names are not reported.
-    pub(super) const fn is_loose(&self) -> bool {
-        self.loose
     }
 
     /// Whether a parameter, a required module or a variable has this name.
@@ -121,7 +116,7 @@ impl<'a> TemplateScope<'a> {
     /// Checks a text, and replaces the names of expressions in it. An expression becomes one line.
     fn made(&self, text: Spanned<String>, known: &[&str], loose: bool, template: bool) -> Spanned<String> {
         let Some(used) = self.check(&text, known, loose, template) else { return text };
-        let made = self.lets.put_into(text, TextNames { used: &used, known, loose }, template, self.cx);
+        let made = self.lets.put_into(text, TextNames { used: &used, known, loose }, template, &self.cx);
         if template || !made.value.contains('\n') {
             return made;
         }
@@ -156,7 +151,7 @@ impl<'a> TemplateScope<'a> {
                 self.cx.report(suggest(diag(format!("`{name}` is not defined here")), name, &known, "unknown name"));
             }
         }
-        export_names::check(text, template, &self.used_services, self.cx);
+        export_names::check(text, template, &self.used_services, &self.cx);
         for unknown in filters::unknown(&text.value, template) {
             let span = self.cx.place_in(text, &(unknown.at..unknown.at + unknown.name.len()));
             let message = format!("there is no {} `{}`", unknown.what, unknown.name);
@@ -169,103 +164,50 @@ impl<'a> TemplateScope<'a> {
 
     /// Whether the module's folder has a file. Reports a missing one.
     pub(super) fn has_file(&self, name: &Spanned<String>) -> bool {
-        if self.files.contains(&name.value) {
+        if self.templates.contains(&name.value) {
             return true;
         }
-        let known: Vec<&str> = self.files.iter().map(String::as_str).collect();
+        let known: Vec<&str> = self.templates.iter().map(String::as_str).collect();
         let message = format!("there is no template `{}` in the module's folder", name.value);
         self.cx.report(suggest(Diag::at(Code::Unresolved, name.span, message), &name.value, &known, "no such file"));
         false
     }
 
-    /// Whether a parameter of type `files` has this name. Reports a missing one.
-    pub(super) fn has_files(&self, name: &Spanned<Name>) -> bool {
-        let known: Vec<&str> = self.file_params.iter().map(String::as_str).collect();
-        if self.loose || known.contains(&name.as_str()) {
-            return true;
+    /// Whether a module exists. Reports a missing one.
+    pub(super) fn has_module(&self, name: &str, span: Span) -> bool {
+        let known: Vec<&str> = self.modules.iter().map(String::as_str).collect();
+        if !known.contains(&name) {
+            self.cx.report(no_module(name, span, &known));
         }
-        let message = format!("there is no parameter `{}` of type files", name.value);
-        let diag = Diag::at(Code::Unresolved, name.span, message);
-        self.cx.report(suggest(diag, name.as_str(), &known, "expected a parameter of type files"));
-        false
+        known.contains(&name)
     }
 
-    /// Checks that `port=` names a port parameter, or that there is one when it names none.
-    pub(super) fn check_port(&self, port: Option<&Spanned<String>>, probe: Span) {
-        match port {
-            _ if self.loose => {}
-            Some(port) if !self.port_params.contains(&port.value) => {
-                let known: Vec<&str> = self.port_params.iter().map(String::as_str).collect();
-                let message = if self.ports.contains(&port.value) {
-                    format!("the parameter `{}` is not a port", port.value)
-                } else {
-                    format!("there is no parameter `{}`", port.value)
-                };
-                let diag = Diag::at(Code::Unresolved, port.span, message);
-                self.cx.report(suggest(diag, &port.value, &known, "expected a parameter of type port"));
-            }
-            None if self.port_params.is_empty() => {
-                let diag = Diag::at(Code::Missing, probe, "this probe needs a port, and the module has none")
-                    .label("no parameter has the type port")
-                    .help("declare one in `params`: port type=\"port\" default=…");
-                self.cx.report(diag);
-            }
-            _ => {}
+    /// The parameter with this name. Reports a missing one.
+    pub(super) fn param(&self, name: &Spanned<String>) -> Option<(&Name, &Param)> {
+        let found = self.params.iter().find(|(known, _)| known.as_str() == name.value);
+        if found.is_none() && !self.loose {
+            let known: Vec<&str> = self.params.keys().map(Name::as_str).collect();
+            let diag = Diag::at(Code::Unresolved, name.span, format!("the module has no parameter `{name}`"));
+            self.cx.report(suggest(diag, name, &known, "not in `params`"));
         }
+        found
     }
 
-    /// Checks the template files that the module uses, and replaces the names of expressions in them.
-    pub(super) fn template_files(
-        &self,
-        module: &Module,
-        mut templates: IndexMap<String, Template>,
-    ) -> IndexMap<String, Template> {
-        let files = module.files.iter().map(|file| &file.content);
-        let used: BTreeSet<&str> = files
-            .chain(module.jobs.values().flat_map(|job| job.files.values()))
-            .filter_map(
-                |content| if let FileContent::TemplateFile(name) = content { Some(name.as_str()) } else { None },
-            )
-            .collect();
-        let more = if module.scheduled_jobs().is_some() { names::SCHEDULED } else { &[] };
-        for name in used {
-            if let Some(template) = templates.get_mut(name) {
-                *template = self.template(template.0.clone(), more);
-            }
+    /// The parameter with this name and type, whose word in `params` is `word`. Reports a missing one.
+    pub(super) fn param_of(&self, name: &Spanned<String>, kind: &ParamType, word: &str) -> Option<Name> {
+        let of_type = self.params.iter().filter(|(_, param)| param.kind == *kind).map(|(known, _)| known);
+        let found = of_type.clone().find(|known| known.as_str() == name.value);
+        if found.is_none() && !self.loose {
+            let message = if self.params.keys().any(|known| known.as_str() == name.value) {
+                let wanted = if *kind == ParamType::Port { "a port".to_owned() } else { format!("of type {word}") };
+                format!("the parameter `{name}` is not {wanted}")
+            } else {
+                format!("there is no parameter `{name}`")
+            };
+            let known: Vec<&str> = of_type.map(Name::as_str).collect();
+            let label = format!("expected a parameter of type {word}");
+            self.cx.report(suggest(Diag::at(Code::Unresolved, name.span, message), name, &known, &label));
         }
-        templates
+        found.cloned()
     }
-
-    /// Reports `on="leader"` without `rolling { last }`, which finds the leader.
-    pub(super) fn check_leader(&self, module: &Module) {
-        let gates = [&module.ready, &module.healthy, &module.converged].into_iter().flatten();
-        let probes = gates
-            .flat_map(|gate| &gate.probes)
-            .chain(module.safe_to_stop.iter().map(|rule| &rule.probe))
-            .chain(module.settings.values().flat_map(|setting| [&setting.read.probe, &setting.write]))
-            .chain(
-                module
-                    .phases
-                    .iter()
-                    .flat_map(|phases| &phases.list)
-                    .flat_map(|phase| &phase.before)
-                    .map(|rule| &rule.probe),
-            )
-            .chain(module.drain.iter().flat_map(|drain| drain.rules.iter().map(|rule| &rule.probe)))
-            .chain(module.drain.iter().flat_map(|drain| drain.stuck.iter().chain([&drain.left.probe])))
-            .chain(module.status.iter().map(|line| &line.probe));
-        let mut asking = probes.filter(|probe: &&Probe| probe.on == ProbeOn::Leader);
-        if let (true, Some(probe)) = (module.rolling.last.is_empty(), asking.next()) {
-            let span = probe.until.as_ref().map_or(module.name.span, |until| until.0.span);
-            let diag = Diag::at(Code::Missing, span, "on=\"leader\" needs `rolling { last { … } }`")
-                .label("this probe is sent to the leader")
-                .help("add a probe that finds the leader: rolling { last { http … until=\"…\"; } }");
-            self.cx.report(diag);
-        }
-    }
-}
-
-/// The files of a module's folder as templates.
-pub(in super::super) fn templates(texts: Vec<(String, Spanned<String>)>) -> IndexMap<String, Template> {
-    texts.into_iter().map(|(name, text)| (name, Template(text))).collect()
 }

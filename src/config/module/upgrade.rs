@@ -1,73 +1,75 @@
-//! `upgrade { … }`: changes of versions that are refused, and what the others leave to an operator.
+//! `upgrade`: changes of versions that are refused, and what the others leave to an operator.
 
-use super::super::reader::Node;
-use super::super::report::duplicate;
+use super::kinds::{expr, pattern, template};
 use super::names::{self, snake};
-use super::rules::condition;
-use super::scope::TemplateScope;
-use crate::diag::{Code, Diag, Spanned};
-use crate::model::{Find, Name, RemainingWork, Upgrade, UpgradeStep, Version};
+use super::rules::RULE_TWICE;
+use super::scope::Scope;
+use super::texts::{Expr, Template};
+use crate::config::read::{Kind, arg, child, flag, name, node, prop, text, version};
+use crate::diag::Spanned;
+use crate::primitives::{Name, Version};
 
-pub(super) fn upgrade(node: &Node<'_>, scope: &TemplateScope<'_>) -> Upgrade {
-    let mut body = node.body();
-    let mut upgrade = Upgrade::default();
-    for child in body.many("find") {
-        let name = child.arg::<Name>(0, "a name for the file");
-        let pattern = child.arg::<String>(1, "a path in the data folder, with `*` for any part of a name");
-        let folder = child.prop::<Name>("in");
-        // Called only to report a name that is not a parameter.
-        if let Some(name) = folder.clone() {
-            _ = scope.expr(name.map(|name| snake(name.as_str())), &[]);
-        }
-        child.finish();
-        if let (Some(name), Some(pattern)) = (name, pattern.filter(|pattern| is_pattern(&child, pattern))) {
-            upgrade.finds.push(Find {
-                name: name.value,
-                pattern: pattern.value,
-                folder: folder.map(|name| name.value),
-            });
-        }
+node! {
+    /// What a module knows of changes of versions.
+    #[derive(Debug, Clone, Default)]
+    pub struct Upgrade in Scope {
+        /// A file in the data folder that rules check.
+        finds: Vec<Find> = child("find", Find::parts()).many(),
+        /// A refused change of versions. It can be waived as `MODULE.NAME`.
+        steps: Vec<UpgradeStep> = child("step", UpgradeStep::parts()).unique("the step", RULE_TWICE).many(),
+        /// What an operator has to do after an upgrade. The plan says it.
+        remains: Vec<RemainingWork> = child("remains", RemainingWork::parts()).many(),
     }
-    let mut seen: Vec<Spanned<Name>> = Vec::new();
-    for child in body.many("step") {
-        let name = child.arg_as::<Name>("the rule's name");
-        let when = condition(&child, "if", "when").map(|(text, _)| scope.expr(text, names::STEP));
-        let says = child.need_prop::<String>("says").map(|text| scope.template(text, names::STEP));
-        let through = child.prop::<Version>("through").map(|version| version.value);
-        let help = child.prop::<String>("help").map(|text| text.value);
-        let same_version = child.flag("same-version");
-        child.finish();
-        let (Some(name), Some(when), Some(says)) = (name, when, says) else { continue };
-        if let Some(first) = seen.iter().find(|known| **known == name) {
-            let what = format!("the step `{}`", name.value);
-            child.cx.report(duplicate(&what, name.span, first.span, "give it another name: rules are waived by name"));
-            continue;
-        }
-        seen.push(name.clone());
-        upgrade.steps.push(UpgradeStep { name: name.value, when, says, through, help, same_version });
-    }
-    for child in body.many("remains") {
-        let when = child.need_prop::<String>("if").map(|text| scope.expr(text, names::CHANGE));
-        let says = child.need_prop::<String>("says").map(|text| scope.template(text, names::CHANGE));
-        child.finish();
-        if let (Some(when), Some(says)) = (when, says) {
-            upgrade.remains.push(RemainingWork { when, says });
-        }
-    }
-    node.finish();
-    upgrade
 }
 
-/// Checks a pattern. It must not leave the folder, and a shell must not read it as anything but a pattern.
-pub(super) fn is_pattern(child: &Node<'_>, pattern: &Spanned<String>) -> bool {
-    let allowed = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-' | '/' | '*');
-    let inside = pattern.value.split('/').all(|part| !part.is_empty() && part != "." && part != "..");
-    if inside && pattern.value.chars().all(allowed) {
-        return true;
+node! {
+    /// A file in the data folder that rules check.
+    #[derive(Debug, Clone)]
+    pub struct Find in Scope {
+        /// Its name, below `found`: `found.NAME` is true or false.
+        name: Name = arg("NAME", name()).called("a name for the file").needed(),
+        /// A path in the data folder; `*` is any part of a name.
+        pattern: String = arg("PATTERN", pattern()).called("a path in the data folder").needed(),
+        /// The parameter with another folder, such as that of a transaction log. The folder must exist.
+        folder: Option<Name> = prop("in", folder_param()).optional("the data folder"),
     }
-    let diag =
-        Diag::at(Code::WrongType, pattern.span, format!("`{}` can't be a path in the data folder", pattern.value));
-    let help = "use letters, digits, `.`, `_`, `-` and `*`, with `/` between folders";
-    child.cx.report(diag.label("expected a relative path").help(help));
-    false
+}
+
+fn folder_param() -> Kind<Name, Scope> {
+    name().is("a parameter of the module").and_then(|name, _, scope: &Scope| {
+        // Called only to report a name that is not a parameter.
+        scope.expr(Spanned::new(snake(name.as_str()), name.span), &[]);
+        Some(name.value)
+    })
+}
+
+node! {
+    /// A refused change of versions.
+    #[derive(Debug, Clone)]
+    pub struct UpgradeStep in Scope {
+        /// Its name.
+        name: Name = arg("NAME", name()).called("the rule's name").needed(),
+        /// The condition, over `from`, `to`, `found`, `was`, `leaving` (ids of removed instances), `running` (how many
+        /// run) and an instance's context.
+        when: Expr = prop("if", expr(names::STEP)).older("when").needed(),
+        /// Why.
+        says: Template = prop("says", template(names::STEP)).needed(),
+        /// The version to go to first.
+        through: Option<Version> = prop("through", version()).optional("none"),
+        /// The way out.
+        help: Option<String> = prop("help", text()).optional("go through that version"),
+        /// Also for changes that keep the version.
+        same_version: bool = flag("same-version"),
+    }
+}
+
+node! {
+    /// What an operator has to do after a change of versions.
+    #[derive(Debug, Clone)]
+    pub struct RemainingWork in Scope {
+        /// The condition, over `from`, `to` and an instance's context.
+        when: Expr = prop("if", expr(names::CHANGE)).needed(),
+        /// What, with the command.
+        says: Template = prop("says", template(names::CHANGE)).needed(),
+    }
 }

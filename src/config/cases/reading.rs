@@ -1,0 +1,95 @@
+//! Reads the test cases of a module: `modules/NAME/tests/*.kdl`, and the same below each fragment that it includes.
+
+use super::answers::answer_files;
+use super::case::{ModuleCase, case, platforms};
+use super::scope::CaseScope;
+use crate::config::Files;
+use crate::config::module::library::ModuleFile;
+use crate::config::read::report::duplicate;
+use crate::config::read::{Cx, MOST_BYTES, Node, Spec, utf8};
+use crate::diag::{Code, Diag, Diagnostics, SourceId, Sources, Span, Spanned};
+use crate::primitives::ModuleName;
+use kdl::KdlDocument;
+
+/// The folder with the cases, below that of a module or fragment.
+const FOLDER: &str = "tests";
+
+/// In the cases of a fragment it stands for the module that includes the fragment.
+const MODULE: &str = "{module}";
+
+/// The folders with the cases of a module, below the folder of modules. `module_files` are the module's own.
+pub fn case_folders(module_files: &[ModuleFile]) -> Vec<String> {
+    let declarations = module_files.iter().filter_map(|file| file.path.strip_suffix(".kdl"));
+    declarations.map(|path| format!("{path}/{FOLDER}")).collect()
+}
+
+/// Reads all cases in these folders.
+pub fn load_cases(
+    files: &dyn Files,
+    module: &ModuleName,
+    folders: &[String],
+    sources: &mut Sources,
+) -> (Vec<ModuleCase>, Diagnostics) {
+    let cx = Cx::default();
+    let mut documents = Vec::new();
+    for folder in folders {
+        // Most fragments have no cases.
+        for name in files.list(folder).unwrap_or_default().iter().filter(|name| name.strip_suffix(".kdl").is_some()) {
+            let parsed = parse(files, &format!("{folder}/{name}"), module, &cx, sources);
+            documents.extend(parsed.map(|(source, document)| (folder, source, document)));
+        }
+    }
+    let (platforms, case) = (platforms(), case());
+    let table = Spec { block: [&platforms.table.block[..], &[case.spec().clone()]].concat(), ..Spec::default() };
+    let mut scope = CaseScope::default();
+    let mut case_nodes = Vec::new();
+    for (folder, source, document) in &documents {
+        let top = Node::of_file(&cx, *source, document);
+        top.check_children(&table, "in a file of cases");
+        for (name, sections) in platforms.read(&top, &scope).unwrap_or_default() {
+            if let Some(first) = scope.platforms.insert(name.value.clone(), Spanned::new(sections, name.span)) {
+                let what = format!("the platform `{name}`");
+                cx.report(duplicate(&what, name.span, first.span, "give one of them another name"));
+            }
+        }
+        case_nodes.extend(case.nodes(&top).into_iter().map(|node| (*folder, node)));
+    }
+    let mut cases = Vec::new();
+    for (folder, node) in case_nodes {
+        let with_text = |name: Spanned<String>| {
+            let text = read_text(files, &format!("{folder}/{name}"), Some(name.span), &cx)?;
+            Some((name.value, text))
+        };
+        scope.files = answer_files(&node).into_iter().filter_map(with_text).collect();
+        scope.folder.clone_from(folder);
+        cases.extend(case.read(&node, &scope));
+    }
+    (cases, cx.into_diagnostics())
+}
+
+fn parse(
+    files: &dyn Files,
+    path: &str,
+    module: &ModuleName,
+    cx: &Cx,
+    sources: &mut Sources,
+) -> Option<(SourceId, KdlDocument)> {
+    let text = read_text(files, path, None, cx)?.replace(MODULE, module.as_str());
+    let source = sources.add(path, text.clone());
+    Some((source, cx.parse(path, &text, source)?))
+}
+
+/// The text of a file. `named_at` is the place of its name.
+fn read_text(files: &dyn Files, path: &str, named_at: Option<Span>, cx: &Cx) -> Option<String> {
+    match files.read(path, MOST_BYTES) {
+        Ok(bytes) => utf8(path, &bytes, named_at, cx),
+        Err(why) => {
+            let message = format!("`{path}` can't be read: {why}");
+            cx.report(match named_at {
+                Some(span) => Diag::at(Code::Unreadable, span, message).help("the path is relative to the case's file"),
+                None => Diag::nowhere(Code::Unreadable, message),
+            });
+            None
+        }
+    }
+}

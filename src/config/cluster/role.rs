@@ -1,0 +1,182 @@
+//! One role after decoding: a module on hosts, with everything that the file sets for it.
+
+use super::hosts::HostSpec;
+use super::role_scope::RoleScope;
+use super::schedules::JobSchedule;
+use crate::config::module::FreeEntry;
+use crate::config::read::{node, path, prop};
+use crate::diag::{Span, Spanned};
+use crate::primitives::{HostName, ModuleName, Name, RoleId, ServiceName, Value, Version};
+use indexmap::IndexMap;
+use std::collections::BTreeMap;
+
+/// One module placed on hosts, with parameters.
+#[derive(Debug, Clone)]
+pub struct Role {
+    /// The role's id.
+    pub id: RoleId,
+    /// The module.
+    pub module: Spanned<ModuleName>,
+    /// The label, when it has one.
+    pub label: Option<String>,
+    /// The service it belongs to.
+    pub service: ServiceName,
+    /// Hosts it is placed on, selectors resolved.
+    pub hosts: Vec<Spanned<HostName>>,
+    /// The addresses of its instances, if es_cluster does not manage them. It has no hosts then.
+    pub external: Vec<String>,
+    /// Parameters that the role sets, typed by the module.
+    pub params: IndexMap<Name, Spanned<Value>>,
+    /// Parameters that the role sets for one host.
+    pub overrides: IndexMap<HostName, IndexMap<Name, Spanned<Value>>>,
+    /// The nodes of its parameters of type `named`.
+    pub named: Vec<NamedNode>,
+    /// How to take over its processes that were started by hand.
+    pub adopt: Option<AdoptSpec>,
+    /// The same for one host.
+    pub adopt_on: IndexMap<HostName, AdoptSpec>,
+    /// Folders of its instances on the disks of their hosts.
+    pub folders: RoleFolders,
+    /// The same for one host.
+    pub own_folders: IndexMap<HostName, RoleFolders>,
+    /// The ids of its instances, if they are not the numbers of the hosts.
+    pub ids: RoleIds,
+    /// Settings without a parameter, which are written into the service's file unchanged.
+    pub free: Vec<FreeEntry>,
+    /// When its jobs start by themselves.
+    pub schedules: Vec<JobSchedule>,
+    /// Versions that differ from `versions` (its own, or its JDK's).
+    pub versions: IndexMap<ModuleName, Spanned<Version>>,
+    /// Place in the file.
+    pub span: Span,
+}
+
+impl Role {
+    /// A role without hosts, parameters and anything else that a file can set.
+    pub fn new(id: RoleId, module: Spanned<ModuleName>, service: ServiceName, span: Span) -> Self {
+        Self {
+            id,
+            module,
+            label: None,
+            service,
+            hosts: Vec::new(),
+            external: Vec::new(),
+            params: IndexMap::new(),
+            overrides: IndexMap::new(),
+            named: Vec::new(),
+            adopt: None,
+            adopt_on: IndexMap::new(),
+            folders: RoleFolders::default(),
+            own_folders: IndexMap::new(),
+            ids: RoleIds::default(),
+            free: Vec::new(),
+            schedules: Vec::new(),
+            versions: IndexMap::new(),
+            span,
+        }
+    }
+
+    /// The nodes of a parameter of type `named` on a host, by name. One for this host alone replaces the role's; without
+    /// a host, those that all hosts share.
+    pub fn named_on(&self, host: Option<&HostName>, param: &Name) -> BTreeMap<&str, &NamedNode> {
+        let of_param = || self.named.iter().filter(|node| node.param == *param);
+        let common = of_param().filter(|node| node.host.is_none());
+        let own = of_param().filter(|node| node.host.is_some() && node.host.as_ref() == host);
+        common.chain(own).map(|node| (node.name.as_str(), node)).collect()
+    }
+
+    /// How to take over a hand-started process on a host.
+    pub fn adopt_on(&self, host: &HostName) -> Option<&AdoptSpec> {
+        self.adopt_on.get(host).or(self.adopt.as_ref())
+    }
+
+    /// The folders of its instance on a host.
+    pub fn folders_on(&self, host: &HostName) -> RoleFolders {
+        self.own_folders.get(host).map_or_else(|| self.folders.clone(), |own| own.or(&self.folders))
+    }
+
+    /// The id of its instance on a host: set in the role, or the host's number.
+    pub fn id_on(&self, host: &HostSpec) -> Option<u32> {
+        match (self.ids.own.get(&host.name.value), &self.ids.first) {
+            (Some(own), _) => Some(own.value),
+            (None, Some(first)) => (first.value.checked_add(host.number?)?).checked_sub(1),
+            (None, None) => host.number,
+        }
+    }
+
+    /// The place that sets the id of its instance on a host; `None` if the id is the host's number.
+    pub fn place_of_id(&self, host: &HostName) -> Option<Span> {
+        self.ids.own.get(host).or(self.ids.first.as_ref()).map(|id| id.span)
+    }
+}
+
+/// A node of a role with a name of its own, such as `listener "clients" port=9094`.
+#[derive(Debug, Clone)]
+pub struct NamedNode {
+    /// The parameter, of type `named`.
+    pub param: Name,
+    /// Its name, with the place of the node.
+    pub name: Spanned<String>,
+    /// Its name and properties, as templates see them.
+    pub value: IndexMap<String, Value>,
+    /// The only host that has it; `None`: all hosts.
+    pub host: Option<HostName>,
+}
+
+impl NamedNode {
+    /// The beginning of the node in the file.
+    pub fn says(&self) -> String {
+        format!("{} \"{}\"", self.param, self.name.value)
+    }
+
+    /// The name of its port among those of the instance, such as `listener.clients`.
+    pub fn port_name(&self) -> String {
+        format!("{}.{}", self.param, self.name.value)
+    }
+}
+
+/// The ids that a role sets for its instances.
+#[derive(Debug, Clone, Default)]
+pub struct RoleIds {
+    /// The id on the host with the number 1; the host with the number 2 has the next one. An id is never a position in
+    /// a list: it is in the data of the instance, and must stay when other hosts are added or removed.
+    pub first: Option<Spanned<u32>>,
+    /// Ids of single instances.
+    pub own: IndexMap<HostName, Spanned<u32>>,
+}
+
+/// The folders that a role sets for all its instances, or for one.
+#[derive(Debug, Clone, Default)]
+pub struct RoleFolders {
+    /// Data folders.
+    pub data: Vec<Spanned<String>>,
+    /// The log folder.
+    pub log: Option<Spanned<String>>,
+    /// The data may be on the root file system.
+    pub on_root: bool,
+    /// Data is not copied to a new folder: the service fills it from the other instances.
+    pub refill: bool,
+}
+
+impl RoleFolders {
+    /// The folders of one instance. Those that it does not set are the role's.
+    #[must_use]
+    pub fn or(&self, role: &Self) -> Self {
+        let own = if self.data.is_empty() { role } else { self };
+        Self {
+            data: own.data.clone(),
+            on_root: own.on_root,
+            refill: own.refill,
+            log: self.log.clone().or_else(|| role.log.clone()),
+        }
+    }
+}
+
+node! {
+    /// Set by a role whose process may already run, started by hand. It restarts once as an instance.
+    #[derive(Debug, Clone, Default, PartialEq, Eq)]
+    pub struct AdoptSpec in RoleScope {
+        /// The folder with its data, which stays there.
+        data: Option<String> = prop("data", path()).optional("below the prefix"),
+    }
+}

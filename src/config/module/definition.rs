@@ -1,0 +1,240 @@
+//! The node `module`: all its sections, in the order of the reference.
+
+use super::adopt::Recognition;
+use super::artifact::{Artifact, Plugins};
+use super::connection::Connection;
+use super::drain::Drain;
+use super::exports::{Exports, UsedService, exports, used_service};
+use super::files::{FileContent, FileSpec, file_specs};
+use super::folders::ModuleFolders;
+use super::fragments::include;
+use super::host::HostRequirements;
+use super::import::ImportSpec;
+use super::job::{Job, jobs};
+use super::kinds::{expr, module_name, module_names, sentence, template};
+use super::live::LiveSetting;
+use super::names::snake;
+use super::own_file::{FreeFormat, free_config};
+use super::param_types::{Param, ParamType};
+use super::params::params_section;
+use super::phases::Phases;
+use super::probe::{Gate, Probe, StatusLine};
+use super::process::Process;
+use super::read_lets::named_expression;
+use super::release::ReleaseNotes;
+use super::requires::{CompatRule, Requirement, requirement};
+use super::rolling::{Rolling, Strategy, strategy};
+use super::rules::{SafetyRule, stop_rules};
+use super::scope::Scope;
+use super::settings::{ServiceSetting, Settled, service_settings};
+use super::texts::{Expr, Template};
+use super::upgrade::Upgrade;
+use crate::config::read::{Part, arg, child, flag, later, node, of, prop, text, word_list};
+use crate::diag::{Code, Diag, Spanned};
+use crate::primitives::{ModuleName, Name};
+use indexmap::IndexMap;
+use std::collections::BTreeMap;
+
+node! {
+    /// Everything that es_cluster knows about one piece of software. Its fields are read in this order.
+    #[derive(Debug, Clone)]
+    pub struct Module in Scope {
+        /// The file's name.
+        name: Spanned<ModuleName> = own_name().listed().and_then(|(), _, scope: &Scope| scope.name.clone()),
+        /// Describes the software.
+        doc: String = child("doc", sentence()).or_empty(),
+        /// Adds the nodes of a fragment, a file that several modules share.
+        ..include().many().listed(),
+        /// Names an expression. It is evaluated wherever the module names it.
+        ..named_expression().many().listed(),
+        /// A module whose software is installed on the same host.
+        requires: Vec<Requirement> = requirement().many(),
+        /// The parameters of a role.
+        params: IndexMap<Name, Param> = params_section().listed().and_then(|(), _, scope| Some(checked_params(scope))),
+        /// Sources of the software, in order. All must have the same layout.
+        artifact: Option<Artifact> = child("artifact", Artifact::parts()).optional(),
+        /// Plugins, installed into the folder of the software.
+        plugins: Option<Plugins> = child("plugins", Plugins::parts()).optional(),
+        /// The files of an instance.
+        files: Vec<FileSpec> = child("files", file_specs()).or_defaults(),
+        /// The files in `modules/NAME/`, by name.
+        templates: IndexMap<String, Template> = later(),
+        /// The file for free `config { … }` of a role.
+        free_config: Option<FreeFormat> = free_config(),
+        /// Files that the service writes into its configuration folder. They are kept, and are no drift.
+        service_owned: Vec<String> =
+            child("service-owned", arg("NAME", text()).several().about("A file's name.")).many().flatten(),
+        /// The folders that the service keeps its data in.
+        folders: ModuleFolders = child("folders", ModuleFolders::parts()).or_defaults(),
+        /// What `esplan import` needs to know of a hand-made installation.
+        import: Option<ImportSpec> = child("import", ImportSpec::parts()).optional(),
+        /// How to recognise a process that was started by hand.
+        adopt: Option<Recognition> = child("adopt", Recognition::parts()).optional(),
+        /// Credentials and encryption for all probes of a secured service.
+        connection: Option<Connection> = child("connection", Connection::parts()).optional(),
+        /// What clients need to know of an instance. What is left out follows from the first port and `connection`.
+        exports: Option<Exports> = child("exports", exports()).optional(),
+        /// A service that the module is a client of, ours or external. It starts first.
+        uses: Vec<UsedService> = used_service().many(),
+        /// The process. Without the node the software is only installed.
+        process: Option<Process> = child("process", Process::parts()).optional(),
+        /// The instance's id.
+        "ordinal" {
+            /// A whole number. Without the node: `host.number`.
+            ordinal: Option<Expr> = arg("EXPR", expr(&[])).needed().or_none(),
+        }
+        /// Which instances form the quorum; more than half of them stay up.
+        "votes" {
+            /// Whether the instance votes. Without the node there is no quorum.
+            quorum: Option<Expr> = arg("EXPR", expr(&[])).needed().or_none(),
+            /// Members only know each other from their files: one joins or leaves at a time, and a leader hands over
+            /// first.
+            by_file: bool = flag("by-file"),
+        }
+        /// The tier of an instance.
+        "tier" {
+            /// The tier's name.
+            tier: Option<Template> = arg("NAME", template(&[])).needed().or_none(),
+        }
+        /// The order of tiers.
+        order: TierNames = child("order", TierNames::parts()).or_empty(),
+        /// Services that start before this one.
+        after: Vec<Spanned<ModuleName>> = child("after", module_names()).many().flatten(),
+        /// Software whose data this one reads, and whose place it can take.
+        "continues" {
+            /// Its module.
+            continues: Option<Spanned<ModuleName>> = arg("MODULE", module_name()).needed().or_none(),
+        }
+        /// A rule about the versions of two modules.
+        compat: Vec<CompatRule> = child("compat", CompatRule::parts()).many(),
+        /// Declarations that can't work. They are mistakes in `cluster.kdl`.
+        refusals: Vec<RefusedDeclaration> = child("refuse", RefusedDeclaration::parts()).many(),
+        /// What an instance needs from its host.
+        host: HostRequirements = child("host", HostRequirements::parts()).or_empty(),
+        /// Changes of versions: what is refused, and what remains to be done.
+        upgrade: Upgrade = child("upgrade", Upgrade::parts()).or_empty(),
+        /// A cluster-level setting behind the service's API.
+        settings: IndexMap<Name, ServiceSetting> = service_settings(),
+        /// A gate: the instance serves.
+        ready: Option<Gate> = child("ready", Gate::parts()).optional(),
+        /// A gate: the service is healthy enough for the next step.
+        healthy: Option<Gate> = child("healthy", Gate::parts()).optional(),
+        /// A gate: the service's final state.
+        converged: Option<Gate> = child("converged", Gate::parts()).optional(),
+        /// Conditions before an instance is stopped.
+        safe_to_stop: Vec<SafetyRule> = child("safe-to-stop", stop_rules()).or_empty(),
+        /// How a service is changed.
+        strategy: Strategy = child("strategy", strategy()).or_defaults(),
+        /// The rules of a rolling change.
+        rolling: Rolling = child("rolling", Rolling::parts()).or_defaults(),
+        /// A change of versions in several phases, each a rollout of the whole service.
+        phases: Option<Phases> = child("phases", Phases::parts()).optional(),
+        /// Moves the data of an instance to others before the instance is removed.
+        drain: Option<Drain> = child("drain", Drain::parts()).optional(),
+        /// Settings after a finished rollout. Other values are drift.
+        "settled" {
+            /// One of them.
+            settled: Vec<Settled> = child("setting", Settled::parts()).many(),
+        }
+        /// Parameters that take effect without a restart.
+        "live" {
+            /// One parameter, or several that form one setting.
+            live: Vec<LiveSetting> = child("param", LiveSetting::parts()).many(),
+        }
+        /// Lines for the service in `esplan status`.
+        "status" {
+            /// A line.
+            status: Vec<StatusLine> = child("line", StatusLine::parts()).many(),
+        }
+        /// The service never has more than one running instance.
+        "singleton" {
+            /// What would happen with two.
+            singleton: Option<String> = prop("says", text()).needed().or_none(),
+        }
+        /// A job: `esapply run NAME` starts it, or the `schedule` of a role.
+        jobs: IndexMap<Name, Job> = jobs(),
+        /// Notes of the release that the text comes from.
+        release: ReleaseNotes = ReleaseNotes::parts(),
+    }
+}
+
+impl Module {
+    /// The name of one of its rules in refusals and waivers: `MODULE.RULE`.
+    pub fn rule(&self, rule: &str) -> Name {
+        // Both are valid names, but together they can be too long.
+        let whole = Name::new(&format!("{}.{rule}", self.name.value)).or_else(|_| Name::new(rule));
+        whole.unwrap_or_else(|_| self.rule("rule"))
+    }
+
+    /// The parameter with the port for clients: its first port.
+    pub fn client_port(&self) -> Option<&Name> {
+        self.params.iter().find(|(_, param)| param.kind == ParamType::Port).map(|(name, _)| name)
+    }
+
+    /// The parameter with the port of a probe: the one that it names, or the first port.
+    pub fn port_of<'a>(&'a self, probe: &'a Probe) -> Option<&'a str> {
+        probe.port.as_deref().or_else(|| self.client_port().map(Name::as_str))
+    }
+
+    /// Whether an instance that listens on `ports` has none for this parameter, by the parameter's condition.
+    pub fn leaves_out_port(&self, param: &str, ports: &BTreeMap<Name, u16>) -> bool {
+        let declared = self.params.iter().find(|(name, _)| name.as_str() == param);
+        declared.is_some_and(|(name, declared)| declared.when.is_some() && !ports.contains_key(name))
+    }
+
+    /// The folder in a generation for the scheduled jobs of the host; `None` if the module does not run them.
+    pub fn scheduled_jobs(&self) -> Option<&str> {
+        let takes = |content: &FileContent| matches!(content, FileContent::ScheduledJobs);
+        self.files.iter().find(|file| takes(&file.content)).map(|file| file.path.0.value.as_str())
+    }
+}
+
+/// The value of `module`.
+pub(super) fn own_name() -> Part<Spanned<ModuleName>, ()> {
+    arg("NAME", of().spanned()).called("the module's name").needed()
+}
+
+/// The parameters, with the conditions and the nodes of ports checked. That needs all names of the module.
+fn checked_params(scope: &Scope) -> IndexMap<Name, Param> {
+    let mut params = scope.params.clone();
+    let names: Vec<String> = params.keys().map(|name| snake(name.as_str())).chain(["version".to_owned()]).collect();
+    let names: Vec<&str> = names.iter().map(String::as_str).collect();
+    let is_named = |name: &Name| scope.params.get(name).is_some_and(|param| matches!(param.kind, ParamType::Named(_)));
+    for param in params.values_mut() {
+        if let Some(node) = param.node.as_ref().filter(|node| !is_named(&node.param)) {
+            let message = format!("there is no parameter `{}` of type named", node.param);
+            let diag = Diag::at(Code::Unresolved, param.span, message).label("`node` names it");
+            scope.cx.report(diag.help("name a parameter whose nodes have the property `port`"));
+        }
+        param.when = param.when.take().map(|Expr(text)| scope.only_expr(text, &names));
+    }
+    params
+}
+
+node! {
+    /// The order of tiers in one service. Tiers that it does not name come last.
+    #[derive(Debug, Clone, Default)]
+    pub struct TierNames in Scope {
+        /// When the service starts.
+        start: Vec<String> = prop("start", word_list(TIERS)).or_empty("none"),
+        /// When its version changes.
+        upgrade: Vec<String> = prop("upgrade", word_list(TIERS)).or_empty("as `start`"),
+        /// When anything else changes.
+        change: Vec<String> = prop("change", word_list(TIERS)).or_empty("as `start`"),
+    }
+}
+
+const TIERS: &str = "tiers separated by commas";
+
+node! {
+    /// A declaration that can't work, whatever the hosts have.
+    #[derive(Debug, Clone)]
+    pub struct RefusedDeclaration in Scope {
+        /// The condition, over an instance's context.
+        when: Expr = prop("if", expr(&[])).needed(),
+        /// What is wrong.
+        says: Template = prop("says", template(&[])).needed(),
+        /// The way out.
+        help: String = prop("help", text()).needed(),
+    }
+}

@@ -1,0 +1,136 @@
+//! Reads `modules/NAME.kdl` into a [`Module`], and reports every mistake that shows without `cluster.kdl`.
+
+use super::definition::{Module, own_name};
+use super::exports::add_used_names;
+use super::files::FileContent;
+use super::names;
+use super::params::params_section;
+use super::probe::ProbeOn;
+use super::read_lets::named_expression;
+use super::requires::requirement;
+use super::scope::Scope;
+use super::texts::Template;
+use crate::config::read::{Child, Cx, Node, Spec, Times, child};
+use crate::diag::{Code, Diag, Spanned};
+use crate::primitives::ModuleName;
+use indexmap::IndexMap;
+use std::collections::BTreeSet;
+use std::sync::LazyLock;
+
+static MODULE: LazyLock<Child<Module, Scope>> = LazyLock::new(|| {
+    child("module", Module::parts()).times(Times::Needed).about("The module. The whole file is this one node.")
+});
+
+/// The table of a module's file.
+pub(crate) static MODULE_FILE: LazyLock<Spec> = LazyLock::new(|| Spec {
+    about: "Everything that es_cluster knows about one piece of software.",
+    block: vec![MODULE.spec().clone()],
+    ..Spec::default()
+});
+
+/// The input for decoding a module, in addition to the nodes of its file.
+#[derive(Debug)]
+pub(super) struct ModuleSource<'a> {
+    /// The module's name, which is the file's.
+    pub(super) name: &'a str,
+    /// The files in `modules/NAME/`, as templates with their places.
+    pub(super) templates: IndexMap<String, Template>,
+    /// All modules that exist.
+    pub(super) modules: &'a [&'a str],
+    /// The nodes of the fragments that the module includes.
+    pub(super) fragments: Vec<Node<'a>>,
+}
+
+/// Reads the one `module` node of a file.
+pub(super) fn read_module<'a>(top: &Node<'a>, source: ModuleSource<'a>) -> Option<Module> {
+    let (cx, file) = (top.cx, source.name);
+    top.check_children(&MODULE_FILE, "in a module's file");
+    let Some(node) = MODULE.single(top) else {
+        let help = format!("the whole file is one node: module \"{file}\" {{ … }}");
+        return cx.fail(Diag::nowhere(Code::Missing, format!("`{file}.kdl` declares no module")).help(help));
+    };
+    let name = own_name().read(&node.clone(), &())?;
+    if name.as_str() != file {
+        let message = format!("the module in `{file}.kdl` has the name `{name}`");
+        let diag = Diag::at(Code::BadName, name.span, message).label(format!("expected \"{file}\""));
+        cx.report(diag.help(format!("write \"{file}\", or rename the file and its folder")));
+    }
+    let name = Spanned::new(ModuleName::new(file).ok()?, name.span);
+    let earlier_mistakes = cx.count();
+    let node = node.joined(source.fragments, MODULE.spec());
+    let scope = scope_of(&node, &name, source.modules, &source.templates);
+    let mut module = MODULE.read(&node, &scope)?;
+    module.templates = checked_templates(&module, source.templates, &scope);
+    start_after_used_services(&mut module);
+    check_leader(&module, cx);
+    if cx.count() == earlier_mistakes {
+        scope.check_lets(node.span().source);
+    }
+    Some(module)
+}
+
+/// Reads the nodes that declare names, because all other nodes may use them.
+fn scope_of(
+    module: &Node<'_>,
+    name: &Spanned<ModuleName>,
+    modules: &[&str],
+    templates: &IndexMap<String, Template>,
+) -> Scope {
+    let earlier_mistakes = module.cx.count();
+    let params = params_section().read(module, &()).unwrap_or_default();
+    let has_all_params = module.cx.count() == earlier_mistakes && !module.misspells("params", MODULE.spec());
+    let required: Vec<&str> = requirement().nodes(module).iter().filter_map(Node::first_text).collect();
+    let mut scope = Scope::new(module.cx, name, params, &required, modules, templates);
+    scope.loose = !has_all_params || required.iter().any(|name| !modules.contains(name));
+    add_used_names(module, &mut scope);
+    scope.add_lets(named_expression().many().read(module, &()).unwrap_or_default());
+    scope
+}
+
+/// Checks the template files that the module uses, and replaces the names of expressions in them.
+fn checked_templates(
+    module: &Module,
+    mut templates: IndexMap<String, Template>,
+    scope: &Scope,
+) -> IndexMap<String, Template> {
+    let of_jobs = module.jobs.values().flat_map(|job| job.files.values());
+    let contents = module.files.iter().map(|file| &file.content).chain(of_jobs);
+    let used: BTreeSet<&String> = contents
+        .filter_map(|content| if let FileContent::TemplateFile(name) = content { Some(name) } else { None })
+        .collect();
+    let more = if module.scheduled_jobs().is_some() { names::SCHEDULED } else { &[] };
+    for name in used {
+        if let Some(template) = templates.get_mut(name) {
+            *template = scope.template(template.0.clone(), more);
+        }
+    }
+    templates
+}
+
+fn start_after_used_services(module: &mut Module) {
+    for provider in module.uses.iter().flat_map(|used| &used.modules) {
+        if !module.after.contains(provider) && *provider != module.name {
+            module.after.push(provider.clone());
+        }
+    }
+}
+
+/// Reports `on="leader"` without `rolling { last }`, which finds the leader.
+fn check_leader(module: &Module, cx: &Cx) {
+    let gates = [&module.ready, &module.healthy, &module.converged].into_iter().flatten();
+    let before_phases = module.phases.iter().flat_map(|phases| &phases.list).flat_map(|phase| &phase.before);
+    let before_drain = module.drain.iter().flat_map(|drain| &drain.rules);
+    let mut probes = gates
+        .flat_map(|gate| &gate.probes)
+        .chain(module.safe_to_stop.iter().chain(before_phases).chain(before_drain).map(|rule| &rule.probe))
+        .chain(module.settings.values().flat_map(|setting| [&setting.read.probe, &setting.write]))
+        .chain(module.drain.iter().flat_map(|drain| drain.stuck.iter().chain([&drain.left.probe])))
+        .chain(module.status.iter().map(|line| &line.probe));
+    if let Some(probe) = probes.find(|probe| probe.on == ProbeOn::Leader).filter(|_| module.rolling.last.is_empty()) {
+        let span = probe.until.as_ref().map_or(module.name.span, |until| until.0.span);
+        let diag = Diag::at(Code::Missing, span, "on=\"leader\" needs `rolling { last { … } }`")
+            .label("this probe is sent to the leader")
+            .help("add a probe that finds the leader: rolling { last { http … until=\"…\"; } }");
+        cx.report(diag);
+    }
+}

@@ -1,0 +1,79 @@
+//! `setting` and `settled`: cluster-level settings behind the service's API, and their values after a rollout.
+
+use super::kinds::{expr, named, setting_value, template};
+use super::probe::{Probe, Use, ValueProbe, one_probe, value_probe};
+use super::scope::Scope;
+use super::texts::{Expr, Template};
+use crate::config::read::{Part, child, either, flag, name, node, of, prop, span};
+use crate::diag::Span;
+use crate::primitives::Name;
+use indexmap::IndexMap;
+
+node! {
+    /// A cluster-level setting behind the service's API.
+    #[derive(Debug, Clone, PartialEq, Eq)]
+    pub struct ServiceSetting in Scope {
+        /// How to read it.
+        read: ValueProbe =
+            child("read", value_probe()).needed("a setting needs `read`", "no `read`", "add read { http … }"),
+        // JSON `null` removes it.
+        /// How to write it, over `value`.
+        write: Probe = child("write", one_probe(Use::WRITE))
+            .needed("a setting needs `write`", "no `write`", "add write { http … }"),
+        /// Place in the module's file.
+        span: Span = span(),
+    }
+}
+
+/// All settings of a module. Their names become known to the nodes that are read later.
+pub(super) fn service_settings() -> Part<IndexMap<Name, ServiceSetting>, Scope> {
+    const WORD: &str = "setting";
+    let setting = child(WORD, named("the setting's name", "Its name here.", ServiceSetting::parts()));
+    setting.unique_node("the setting", "keep one of them").many().collect().check(|_, module, scope| {
+        // A setting with a mistake in it still exists.
+        let nodes = module.children().into_iter().filter(|node| node.name() == WORD);
+        scope.settings.get_or_init(|| nodes.filter_map(|node| Name::new(node.first_text()?).ok()).collect());
+    })
+}
+
+node! {
+    /// A cluster-level setting after a finished rollout.
+    #[derive(Debug, Clone)]
+    pub struct Settled in Scope {
+        /// A `setting` of the module.
+        setting: Name = setting_value(),
+        /// The condition, over `value` and an instance's context.
+        expect: Expr = prop("until", expr(&["value"])).older("expect").needed(),
+        /// The value that repairs it.
+        repair: Repair = either(
+            prop("repair", of().map(Repair::To)),
+            prop("value", expr(&["value"]).map(Repair::Worked)).about("The same, as an expression."),
+        ),
+        /// The value is the majority of the voters. It rises before voters join, and falls as they leave.
+        majority: bool = flag("majority"),
+        /// A service that starts does not have the value yet: `value` is none, and it is set as soon as it runs.
+        at_start: bool = flag("at-start"),
+        /// The rule that must be waived for the repair, because it can't be taken back.
+        waiver: Option<SettingWaiver> = SettingWaiver::parts().together(),
+    }
+}
+
+node! {
+    /// A rule that refuses the repair of a setting, until an operator waives it.
+    #[derive(Debug, Clone)]
+    pub struct SettingWaiver in Scope {
+        /// The plan refuses the repair by this name, until it is waived.
+        name: Name = prop("waiver", name()).needed(),
+        /// With `waiver`: what can't be taken back, over `value`.
+        says: Template = prop("says", template(&["value"])).needed(),
+    }
+}
+
+/// The value that repairs a setting.
+#[derive(Debug, Clone)]
+pub enum Repair {
+    /// Always this one, a JSON literal.
+    To(serde_json::Value),
+    /// The result of an expression over the same names as `expect`.
+    Worked(Expr),
+}

@@ -1,0 +1,13 @@
+//! Single values that every stage has: names, versions, digests, and the values of parameters.
+
+mod digest;
+mod names;
+mod share;
+mod value;
+mod version;
+
+pub use digest::{BadDigest, Digest};
+pub use names::{BadName, HostName, InstanceId, ModuleName, Name, RoleId, ServiceName, is_name};
+pub use share::Share;
+pub use value::{SecretRef, Value};
+pub use version::{BadVersion, Version};

@@ -83,8 +83,8 @@ fn refused(lab: &Lab) {
     let before = pids(lab);
     let mistakes = [
         ("threads 100;", "1 to 64"),
-        ("threads 5;", "connections >= threads * 8 + 32"),
-        ("item-max \"17m\";", "item_max * 2 <= memory"),
+        ("threads 5;", "5 threads need 72 connections"),
+        ("item-max \"17m\";", "`item-max` is more than half of `memory`"),
     ];
     for (wrong, said) in mistakes {
         lab.edit("memory \"32m\";", &format!("memory \"32m\"; {wrong}"));

@@ -102,7 +102,7 @@ fn work_in_rows_counts_for_the_whole_expression() {
 
 #[test]
 fn mistakes_in_parameters_and_exports_are_found_when_the_module_is_read() {
-    let uses = "uses \"other\" \"log\"\n";
+    let uses = "uses \"source\" \"log\"\n";
     for (nodes, expected) in [
         ("let \"f(a, a)\" \"a\"".to_owned(), "this is not a name with parameters"),
         ("let \"f(port)\" \"port\"\nvotes \"f(1)\"".to_owned(), "`port` is already a parameter of the module"),
@@ -110,11 +110,11 @@ fn mistakes_in_parameters_and_exports_are_found_when_the_module_is_read() {
         ("let \"f(a)\" \"a\"\nvotes \"f(1, 2)\"".to_owned(), "`f` is called as f(a)"),
         ("let g \"row\"\nlet \"f(row)\" \"g + row\"\nvotes \"f(1)\"".to_owned(), "which is also its parameter"),
         ("uses \"port\" \"log\"".to_owned(), "`port` is already a parameter"),
-        ("uses \"other\" \"lag\"".to_owned(), "`lag`"),
-        (format!("{uses}votes \"other.adresses\""), "a service exports no `adresses`"),
-        (format!("{uses}votes \"other.endpoints[0].prot\""), "an endpoint exports no `prot`"),
+        ("uses \"source\" \"lag\"".to_owned(), "`lag`"),
+        (format!("{uses}votes \"source.adresses\""), "a service exports no `adresses`"),
+        (format!("{uses}votes \"source.endpoints[0].prot\""), "an endpoint exports no `prot`"),
         (
-            format!("{uses}tier \"{{% for one in other.preferred %}}{{{{ one.uri }}}}{{% endfor %}}\""),
+            format!("{uses}tier \"{{% for one in source.preferred %}}{{{{ one.uri }}}}{{% endfor %}}\""),
             "an endpoint exports no `uri`",
         ),
     ] {

@@ -2,9 +2,9 @@
 
 use super::scope::{CaseScope, literals, target, values_of};
 use crate::config::read::report::duplicate;
-use crate::config::read::values::{ExpectedValue, FromKdl};
-use crate::config::read::{Child, Kind, Node, Part, all, arg, child, node, of, parts, prop, text};
-use crate::diag::Spanned;
+use crate::config::read::values::FromKdl;
+use crate::config::read::{Child, EntrySlot, Kind, Node, Part, all, arg, child, node, of, parts, prop, text};
+use crate::diag::{Code, Diag, Spanned};
 use serde_json::{Map, Value as Json};
 
 /// Stands for no broker.
@@ -114,7 +114,7 @@ pub struct GivenMetadata {
 fn metadata() -> Part<GivenMetadata, CaseScope> {
     parts! {
         /// The registered brokers.
-        brokers = prop("brokers", ids()).or_empty("none"),
+        brokers = ids("brokers").or_empty("none"),
         /// The controller; -1: none.
         controller = prop("controller", of()).optional("the first broker"),
         /// A partition.
@@ -158,9 +158,9 @@ fn partition() -> Part<GivenPartition, CaseScope> {
         /// Its number.
         number = arg("NUMBER", of()).called("the partition's number").needed(),
         /// The brokers with a replica.
-        replicas = prop("replicas", ids()).needed(),
+        replicas = ids("replicas").needed(),
         /// Those that are in sync.
-        in_sync = prop("isr", ids()).optional("all replicas"),
+        in_sync = ids("isr").optional("all replicas"),
         /// Its leader; -1: none.
         leader = prop("leader", of()).optional("the first one in sync"),
         /// `min.insync.replicas` of the topic.
@@ -190,15 +190,15 @@ pub struct GivenQuorum {
 fn quorum() -> Part<GivenQuorum, CaseScope> {
     parts! {
         /// The members with a vote.
-        voters = prop("voters", ids()).needed(),
+        voters = ids("voters").needed(),
         /// Its leader; -1: none.
         leader = prop("leader", of()).optional("the first voter"),
         /// The members without a vote.
-        observers = prop("observers", ids()).or_empty("none"),
+        observers = ids("observers").or_empty("none"),
         /// Members that the leader last heard a minute ago.
-        silent = prop("silent", ids()).or_empty("none"),
+        silent = ids("silent").or_empty("none"),
         /// Members that the leader has never heard.
-        unseen = prop("unseen", ids()).or_empty("none"),
+        unseen = ids("unseen").or_empty("none"),
         => GivenQuorum { leader: or_first(leader, &voters), voters, observers, silent, unseen }
     }
 }
@@ -207,11 +207,14 @@ fn or_first(id: Option<i64>, ids: &[i64]) -> i64 {
     id.or(ids.first().copied()).unwrap_or(NO_ID)
 }
 
-fn ids() -> Kind<Vec<i64>, CaseScope> {
-    const WHAT: &str = "ids separated by blanks";
-    Kind::new(WHAT, |raw| {
-        let text = String::from_kdl(raw)?;
-        let ids = text.split([' ', ',']).filter(|id| !id.is_empty()).map(str::parse).collect::<Result<_, _>>();
-        ids.map_err(|_| ExpectedValue::new(WHAT).help("write whole numbers, such as \"1 2 3\""))
-    })
+/// A property such as `replicas="1 2 3"`.
+fn ids(name: &'static str) -> EntrySlot<Vec<i64>, CaseScope> {
+    let kind = text().is("ids separated by blanks").and_then(move |text, cx, _| {
+        let ids = text.split([' ', ',']).filter(|id| !id.is_empty()).map(|id| id.parse().ok());
+        ids.collect::<Option<_>>().or_else(|| {
+            let diag = Diag::at(Code::WrongType, text.span, format!("`{name}` takes ids"));
+            cx.fail(diag.label("expected whole numbers").help(format!("write {name}=\"1 2 3\"")))
+        })
+    });
+    prop(name, kind)
 }

@@ -3,7 +3,7 @@
 use super::lets::{Let, TextNames};
 use super::names::{self, snake};
 use super::scope::Scope;
-use crate::config::read::report::duplicate;
+use crate::config::read::report::{duplicate, shown};
 use crate::config::read::values::{ExpectedValue, FromKdl};
 use crate::config::read::{Child, Cx, Kind, arg, child, parts, text};
 use crate::diag::{Code, Diag, SourceId, Spanned};
@@ -140,9 +140,11 @@ impl Scope {
 
 /// The name of an expression and its parameters: `lags` or `lags(partition)`.
 fn head() -> Kind<(Name, Vec<String>), ()> {
-    Kind::new(Name::WHAT, |raw| {
-        let Some((name, rest)) = raw.value.as_string().and_then(|head| head.split_once('(')) else {
-            return Ok((Name::from_kdl(raw)?, Vec::new()));
+    text().is(Name::WHAT).and_then(|head, cx, ()| {
+        let Some((name, rest)) = head.split_once('(') else {
+            let message = || format!("a name can't be \"{}\"", shown(&head));
+            let refuse = || cx.fail(ExpectedValue::name(Name::WHAT, &head).report(head.span, message()));
+            return Some((Name::new(&head).ok().or_else(refuse)?, Vec::new()));
         };
         let is_word = |word: &String| {
             word.starts_with(|c: char| c.is_ascii_lowercase())
@@ -152,9 +154,9 @@ fn head() -> Kind<(Name, Vec<String>), ()> {
             parameters.iter().all(is_word) && parameters.iter().collect::<BTreeSet<_>>().len() == parameters.len()
         };
         let parameters = rest.strip_suffix(')').map(|list| list.split(',').map(str::trim).map(snake).collect());
-        Name::new(name).ok().zip(parameters.filter(are_valid)).ok_or_else(|| {
-            let expected = ExpectedValue::new("a name with parameters: different words in the brackets");
-            ExpectedValue { code: Code::BadName, ..expected }.help("write let \"name(a, b)\" \"…\"")
+        Name::new(name).ok().zip(parameters.filter(are_valid)).or_else(|| {
+            let diag = Diag::at(Code::BadName, head.span, "this is not a name with parameters");
+            cx.fail(diag.label("expected different words in the brackets").help("write let \"name(a, b)\" \"…\""))
         })
     })
 }

@@ -12,7 +12,7 @@ use crate::host::{Op, Question};
 use crate::inventory::printable;
 use crate::model::{Drain, DrainSetting};
 use crate::plan::Step;
-use serde_json::{Value, json};
+use serde_json::Value;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
@@ -124,12 +124,9 @@ impl Run<'_> {
     async fn set_moved(&self, step: &Step, moved: &DrainSetting, instance: &Arc<Instance>) -> Result<(), StepError> {
         let (service, setting) = (&instance.service, &moved.setting);
         let value = self.read_setting(&step.id, service, setting).await?;
-        let names = json!({ "value": value, "leaving": instance.id.to_string() });
-        let to = instance.context.with(&names).eval(&moved.to.0);
+        let to = instance.drained_value(moved, &value);
         let to = to.map_err(|error| StepError::new(Cause::Setting, format!("{setting} of {service}: {error}")))?;
-        if to == Value::Null || to == value {
-            return Ok(());
-        }
+        let Some(to) = to else { return Ok(()) };
         if moved.put_back {
             self.set(&step.id, instance, setting, &to).await
         } else {

@@ -22,11 +22,10 @@ pub fn empty_hosts(platform: &Platform) -> Inventory {
 /// Every instance as it is declared: running, ready and healthy. No setting of a service was read.
 pub fn converged(platform: &Platform) -> Inventory {
     let mut inventory = empty_hosts(platform);
-    for (name, instances) in platform.by_host() {
-        let (Some(Observation::Seen(seen)), Some(host)) = (inventory.hosts.get_mut(name), platform.hosts.get(name))
-        else {
-            continue;
-        };
+    let mut by_host = platform.by_host();
+    for (name, host) in &platform.hosts {
+        let Some(Observation::Seen(seen)) = inventory.hosts.get_mut(name) else { continue };
+        let instances = by_host.remove(name).unwrap_or_default();
         let own = host.supervisor.supervisord();
         let config = own.map(|own| Digest::of(own.config.as_bytes()));
         let version = own.map(|own| own.version.to_string());

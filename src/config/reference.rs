@@ -21,7 +21,8 @@ pub fn reference() -> String {
          `UPDATE=1 cargo test --test it reference::` generates this page. [language.md](language.md) and\n\
          [modules.md](modules.md) explain both languages.\n\n\
          Nodes are bold. Words in capitals stand for names and values that you choose; `…` means that there can be several.\n\
-         A name has lowercase letters, digits, `-`, `_` and `.`.\n",
+         A name has lowercase letters, digits, `-`, `_` and `.`. The rows for `rollout`, `canary` and `soak=` describe this line:\n\n\
+         ```kdl\nrollout { canary 1 soak=\"5m\"; }\n```\n",
     );
     for (file, top) in languages() {
         _ = writeln!(page, "\n## `{file}`\n\n{}", top.about);

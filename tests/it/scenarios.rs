@@ -3,17 +3,14 @@
 mod plan_is_as_expected;
 
 use crate::bad::Texts;
-use es_cluster::config;
-use es_cluster::desired::{self, DesiredFile, FilePlace, Platform};
+pub(crate) use es_cluster::cases::empty_hosts as nothing;
+use es_cluster::desired::{self, Platform};
 use es_cluster::diag::Sources;
-use es_cluster::inventory::{
-    FileObservation, HostObservation, InstanceObservation, Inventory, Observation, ProcessObservation, Running,
-    ServiceObservation, SoftwareObservation, SupervisorObservation, Verdict,
-};
+use es_cluster::inventory::{Inventory, Observation};
 use es_cluster::lock::{Lock, LockKey, Locked};
-use es_cluster::model::{Bundle, Digest, HostName};
+use es_cluster::model::{Bundle, Digest};
+use es_cluster::{cases, config};
 use serde_json::Value;
-use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 
@@ -48,80 +45,17 @@ pub(crate) fn platform_of(texts: &Texts, cluster: &str) -> Platform {
     expanded.expect("a scenario expands")
 }
 
-/// Hosts with nothing on them.
-pub(crate) fn nothing(platform: &Platform) -> Inventory {
-    let empty = |name: &HostName| {
-        let (boot_id, memory) = (format!("boot of {name}"), 16 << 30);
-        let host =
-            HostObservation { ssh_client: true, boot_id, memory, user_exists: true, ..HostObservation::default() };
-        (name.clone(), Observation::Seen(host))
-    };
-    Inventory { hosts: platform.hosts.keys().map(empty).collect(), ..Inventory::default() }
-}
-
-/// Every instance as declared, running, ready and healthy.
+/// Every instance as declared, running, ready and healthy. No setting of a service is set, and generations have no
+/// `about.json` unless a test adds it.
 pub(crate) fn converged(platform: &Platform) -> Inventory {
-    let mut inventory = nothing(platform);
-    for (name, seen) in &mut inventory.hosts {
-        let (Observation::Seen(host), wanted) = (seen, &platform.hosts[name]) else { continue };
-        host.prepared = true;
-        let config = wanted.supervisor.supervisord().map(|own| Digest::of(own.config.as_bytes()));
-        let own = wanted.supervisor.supervisord();
-        let version = own.map(|own| own.version.to_string());
-        let pid = own.map(|_| 100);
-        host.supervisor = SupervisorObservation { pid, config, running_config: config, version };
-        host.software = wanted.software.keys().map(|folder| (folder.clone(), SoftwareObservation::Intact)).collect();
-        host.artifacts = wanted.software.values().flat_map(|one| &one.parts).map(Bundle::file_name).collect();
-        let here = platform.declared.values().filter(|one| one.id.host == *name);
-        for (number, one) in here.enumerate() {
-            let file = |file: &DesiredFile| {
-                let (FilePlace::Generation(path) | FilePlace::Absolute(path)) = &file.place;
-                let content = Some(file.content.to_string()).filter(|_| !file.secret);
-                (path.clone(), FileObservation { sha256: file.sha256, mode: file.mode, content })
-            };
-            let process = ProcessObservation::Running(Running {
-                pid: 200 + u32::try_from(number).expect("small"),
-                start_time: 1000,
-                uptime: 93_784,
-                restart_generation: one.restart_generation,
-                supervised: Some(wanted.supervisor.kind()),
-                reload_owed: false,
-                stranger: false,
-            });
-            let written = |file: &DesiredFile| match &file.place {
-                FilePlace::Generation(path) => Some((path.clone(), file.sha256)),
-                FilePlace::Absolute(_) => None,
-            };
-            let observed = InstanceObservation {
-                on_trial: false,
-                applied: one.files.iter().filter_map(written).collect(),
-                current: Some(one.content_generation),
-                generations: vec![one.content_generation],
-                current_restart: Some(one.restart_generation),
-                files: one.files.iter().map(file).collect(),
-                extracts: std::collections::BTreeMap::new(),
-                process,
-                adoption: None,
-                about: None,
-                parts: std::collections::BTreeMap::new(),
-                moving: false,
-                older: Vec::new(),
-                drained: false,
-                held: None,
-                previous: None,
-                has_data: true,
-                found: BTreeSet::new(),
-                software: one.software.to_vec(),
-            };
-            host.instances.insert(one.id.role.to_string(), observed);
-        }
+    let mut inventory = cases::converged(platform);
+    for host in inventory.hosts.values_mut() {
+        let Observation::Seen(host) = host else { continue };
+        host.instances.values_mut().for_each(|instance| instance.about = None);
     }
-    for service in platform.services.values() {
-        let holds = Verdict { holds: true, unknown: false, says: "yes".to_owned() };
-        let ready = service.instances.iter().map(|id| (id.clone(), holds.clone())).collect();
-        let settings = service.module.settled.iter().map(|rule| (rule.setting.clone(), Ok(Value::Null))).collect();
-        let observed = ServiceObservation { ready, healthy: Some(holds), settings, ..ServiceObservation::default() };
-        inventory.services.insert(service.name.clone(), observed);
+    for (name, observed) in &mut inventory.services {
+        let settled = platform.services[name].module.settled.iter();
+        observed.settings = settled.map(|rule| (rule.setting.clone(), Ok(Value::Null))).collect();
     }
     inventory
 }

@@ -46,6 +46,7 @@ mod lost;
 mod machines;
 mod masters;
 mod memcached;
+mod module_mistakes;
 mod one_edit;
 mod opensearch;
 mod packages;

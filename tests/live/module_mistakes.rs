@@ -15,7 +15,12 @@ const MISTAKES: &[[&str; 4]] = &[
     ["kafka", "fragments/kafka-listeners.kdl", "row.client_auth == 'required'", "row.client_auth == 'none'"],
     ["zookeeper", "zookeeper.kdl", "until=\"leaders == 1\"", "until=\"leaders >= 1\""],
     ["zookeeper", "zookeeper.kdl", "found.log and not found.snapshot", "not found.snapshot"],
-    ["zookeeper", "zookeeper/zoo.cfg", "{{ member.quorum_port }}:{{ member.election_port }}", "{{ member.election_port }}:{{ member.quorum_port }}"],
+    [
+        "zookeeper",
+        "zookeeper/zoo.cfg",
+        "{{ member.quorum_port }}:{{ member.election_port }}",
+        "{{ member.election_port }}:{{ member.quorum_port }}",
+    ],
     ["opensearch", "fragments/search-rollout.kdl", "not body.timed_out and ", ""],
     ["opensearch", "fragments/search-rollout.kdl", "only_copies_here + only_copies_of_others", "only_copies_here"],
     ["opensearch", "fragments/search-rollout.kdl", "'state', 'equalto', 'STARTED'", "'state', 'ne', 'UNASSIGNED'"],
@@ -48,7 +53,8 @@ fn the_cases_find_every_deliberate_mistake() {
         let output = esplan.args(["modules", "test", module]).current_dir(folder.path()).output().expect("it runs");
         // A module that can't be read would fail too, and show nothing of the cases.
         if !String::from_utf8_lossy(&output.stdout).contains("\nfailed: ") {
-            unnoticed.push(format!("{file}: `{wrong}` in place of `{right}` {}", String::from_utf8_lossy(&output.stderr)));
+            unnoticed
+                .push(format!("{file}: `{wrong}` in place of `{right}` {}", String::from_utf8_lossy(&output.stderr)));
         }
         fs::write(&path, text).expect("written");
     }

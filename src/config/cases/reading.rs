@@ -15,7 +15,7 @@ use kdl::KdlDocument;
 const FOLDER: &str = "tests";
 
 /// In the cases of a fragment it stands for the module that includes the fragment.
-const MODULE: &str = "{module}";
+const MODULE: &str = "$module";
 
 /// The folders with the cases of a module, below the folder of modules. `module_files` are the module's own.
 pub fn case_folders(module_files: &[ModuleFile]) -> Vec<String> {

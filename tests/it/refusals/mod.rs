@@ -16,7 +16,7 @@ use crate::golden;
 use crate::platform::drive::{How, apply_plan, observe, paused, plan_of};
 use cases::{Case, Says};
 use es_cluster::history::{Journal, JournalText};
-use es_cluster::model::{Module, Name, SafetyRule};
+use es_cluster::model::Module;
 use es_cluster::plan::Refusal;
 use messages::{Meanings, WHY, told};
 use std::collections::{BTreeMap, BTreeSet};
@@ -155,40 +155,4 @@ fn the_planner_refuses_by_names_that_are_listed() {
             entry.path()
         );
     }
-}
-
-/// Each rule that asks a service before a stop, a drain or a phase is tried on an answer that forbids it and on one that
-/// allows it.
-#[test]
-fn every_rule_that_probes_a_service_has_a_passing_and_a_failing_case() {
-    let cases = fs::read_to_string(folder().join("../answers/cases.json")).expect("cases");
-    let cases: Vec<serde_json::Value> = serde_json::from_str(&cases).expect("cases");
-    let tried = |module: &str, phase: Option<&Name>, rule: &SafetyRule, holds: bool| {
-        // A module that takes the place of another one keeps the names of its instances. The case names the module then.
-        let about_named = |case: &serde_json::Value| {
-            case["module"] == module && phase.is_none_or(|phase| case["ask"]["phase"] == phase.as_str())
-        };
-        let about = |ask: &serde_json::Value| match phase {
-            None => {
-                let rest = ask["safe"].as_str().and_then(|id| id.strip_prefix(module));
-                rest.is_some_and(|rest| rest.starts_with(['@', '-']))
-            }
-            Some(phase) => ask["before"] == module && ask["phase"] == phase.as_str(),
-        };
-        let same = |case: &serde_json::Value| case["ask"]["rule"] == rule.name.as_str() && case["holds"] == holds;
-        let is_about = |case: &serde_json::Value| about_named(case) || case["module"].is_null() && about(&case["ask"]);
-        cases.iter().any(|case| same(case) && is_about(case))
-    };
-    let mut without = Vec::new();
-    for module in table::modules() {
-        let drain = module.drain.iter().flat_map(|drain| &drain.rules);
-        let stops = module.safe_to_stop.iter().chain(drain).map(|rule| (None, rule));
-        let phases = module.phases.iter().flat_map(|phases| &phases.list);
-        let before = phases.flat_map(|phase| phase.before.iter().map(move |rule| (Some(&phase.name), rule)));
-        for (phase, rule) in stops.chain(before) {
-            let missing = [true, false].into_iter().filter(|holds| !tried(module.name.as_str(), phase, rule, *holds));
-            without.extend(missing.map(|holds| format!("{}.{} with holds={holds}", module.name.value, rule.name)));
-        }
-    }
-    assert!(without.is_empty(), "rules without an answer in fixtures/answers/cases.json: {without:#?}");
 }

@@ -14,6 +14,8 @@ pub struct Uncovered {
     pub holds: bool,
     /// Whether a case makes it fail.
     pub fails: bool,
+    /// Whether it is a `refuse` in any section. It fails when it refuses, although its `if` holds then.
+    pub is_refusal: bool,
 }
 
 /// How a condition is recognised when a case has decided it.
@@ -31,6 +33,13 @@ struct CoveredCondition<'m> {
     span: Span,
     holds: bool,
     fails: bool,
+    is_refusal: bool,
+}
+
+impl<'m> CoveredCondition<'m> {
+    const fn new(name: String, by: Decided<'m>, span: Span) -> Self {
+        Self { name, by, span, holds: false, fails: false, is_refusal: false }
+    }
 }
 
 /// The conditions of one module.
@@ -77,19 +86,19 @@ impl<'m> Coverage<'m> {
         let plugins = plugins.map(|accepts| ("refuse of `plugins`".to_owned(), accepts));
         let unfit =
             module.adopt.iter().flat_map(|adopt| &adopt.unfit).map(|rule| ("refuse of `adopt`".to_owned(), &rule.when));
-        for (name, expr) in steps.chain(settled).chain(compat).chain(refusals).chain(keys).chain(plugins).chain(unfit) {
-            coverage.add(name, Decided::At(expr.0.span), expr.0.span);
+        for (name, expr) in steps.chain(settled).chain(compat) {
+            coverage.conditions.push(CoveredCondition::new(name, Decided::At(expr.0.span), expr.0.span));
+        }
+        for (name, expr) in refusals.chain(keys).chain(plugins).chain(unfit) {
+            let condition = CoveredCondition::new(name, Decided::At(expr.0.span), expr.0.span);
+            coverage.conditions.push(CoveredCondition { is_refusal: true, ..condition });
         }
         coverage
     }
 
     fn add_probe(&mut self, name: String, probe: &'m Probe) {
         let span = probe.until.as_ref().map_or(self.module.name.span, |until| until.0.span);
-        self.add(name, Decided::Probe(probe), span);
-    }
-
-    fn add(&mut self, name: String, by: Decided<'m>, span: Span) {
-        self.conditions.push(CoveredCondition { name, by, span, holds: false, fails: false });
+        self.conditions.push(CoveredCondition::new(name, Decided::Probe(probe), span));
     }
 
     /// Notes that a case has made a condition hold or fail, as it expected.
@@ -121,7 +130,13 @@ impl<'m> Coverage<'m> {
     /// `sources` has the texts of the module.
     pub(super) fn uncovered(self, sources: &Sources) -> Vec<Uncovered> {
         let open = self.conditions.into_iter().filter(|condition| !(condition.holds && condition.fails));
-        open.map(|one| Uncovered { name: one.name, place: sources.place(one.span), holds: one.holds, fails: one.fails })
-            .collect()
+        open.map(|one| Uncovered {
+            name: one.name,
+            place: sources.place(one.span),
+            holds: one.holds,
+            fails: one.fails,
+            is_refusal: one.is_refusal,
+        })
+        .collect()
     }
 }

@@ -7,7 +7,7 @@ use crate::lock::{Lock, LockKey, Locked};
 use crate::model::{Bundle, Cluster, Digest, Secret};
 
 /// The name of a case's `cluster.kdl` in reports.
-const FILE: &str = "(declaration)";
+pub(super) const FILE: &str = "(declaration)";
 
 /// A declaration that can be rendered.
 pub(super) struct CasePlatform {

@@ -228,7 +228,9 @@ impl CaseWorld {
 fn in_words(reports: &[Diag]) -> String {
     let line = |report: &Diag| {
         let label = if report.label.is_empty() { String::new() } else { format!(" ({})", report.label) };
-        let place = report.place().map(|place| format!("{}:{}: ", place.file, place.line)).unwrap_or_default();
+        // The declaration is put together from the case and its platform, so its lines are those of no file.
+        let place = report.place().filter(|place| !place.file.ends_with(declaration::FILE));
+        let place = place.map(|place| format!("{}:{}: ", place.file, place.line)).unwrap_or_default();
         let help = report.help.as_ref().map(|help| format!("; help: {help}")).unwrap_or_default();
         format!("  {place}{}{label}{help}", report.message)
     };

@@ -52,7 +52,7 @@ pub(super) async fn test(common: &CommonFlags, flags: &ModuleTestFlags, terminal
         reports.push(report.map_err(|mistakes| CliError::new(render_diagnostics(&mistakes, terminal.colour())))?);
     }
     terminal.print(&match flags.format {
-        PlainFormat::Text => text(&reports),
+        PlainFormat::Text => text(&reports, flags.strict),
         PlainFormat::Json => format!("{:#}\n", json!({ "modules": reports.iter().map(json).collect::<Vec<_>>() })),
     });
     if reports.iter().all(|report| report.cases.is_empty()) {
@@ -70,7 +70,7 @@ fn failed(report: &ModuleReport) -> impl Iterator<Item = &CaseOutcome> {
     report.cases.iter().filter(|case| !case.failures.is_empty())
 }
 
-fn text(reports: &[ModuleReport]) -> String {
+fn text(reports: &[ModuleReport], strict: bool) -> String {
     let mut text = String::new();
     let width = reports.iter().map(|report| report.module.as_str().len()).max().unwrap_or_default();
     for report in reports {
@@ -86,10 +86,18 @@ fn text(reports: &[ModuleReport]) -> String {
             _ = writeln!(text, "  {}\n    {}", at(failure.place.as_ref()), failure.message.replace('\n', "\n    "));
         }
     }
-    if reports.iter().any(|report| !report.uncovered.is_empty()) {
-        text.push_str("\nNo case makes these both hold and fail:\n");
+    // A case that fails covers nothing, so the list would mislead.
+    let passing = reports.iter().filter(|report| failed(report).next().is_none());
+    let uncovered: Vec<_> =
+        passing.flat_map(|report| report.uncovered.iter().map(|one| (&report.module, one))).collect();
+    if !uncovered.is_empty() {
+        _ = writeln!(
+            text,
+            "\nNo case makes these both hold and fail{}:",
+            if strict { ", so --strict fails" } else { "" }
+        );
     }
-    for (module, one) in reports.iter().flat_map(|report| report.uncovered.iter().map(|one| (&report.module, one))) {
+    for (module, one) in uncovered {
         _ = writeln!(text, "  {module}: {} {} ({})", one.name, missing(one), at(one.place.as_ref()));
     }
     let all: usize = reports.iter().map(|report| report.cases.len()).sum();
@@ -100,6 +108,8 @@ fn text(reports: &[ModuleReport]) -> String {
 
 const fn missing(condition: &Uncovered) -> &'static str {
     match (condition.holds, condition.fails) {
+        (true, _) if condition.is_refusal => "refuses no case",
+        (false, true) if condition.is_refusal => "refuses every case",
         (true, _) => "never fails",
         (false, true) => "never holds",
         (false, false) => "is never evaluated",

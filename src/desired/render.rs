@@ -57,7 +57,8 @@ impl<'a> Renderer<'a> {
     pub(super) fn text(&mut self, template: &Template) -> Option<String> {
         let rendered = self.file(template)?;
         if rendered.sealed.is_some() {
-            let message = "here every user of the host could see the secret";
+            let message =
+                "a secret can't be in a command, a path or the environment: every user of the host could see it";
             let help = "render it into a file: es_cluster writes it for its owner alone, and masks it in diffs";
             self.report(Diag::at(Code::RenderFailed, template.0.span, message).help(help));
             return None;

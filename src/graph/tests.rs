@@ -18,7 +18,7 @@ fn order(roles: &[RoleSpec]) -> Vec<String> {
 
 #[test]
 fn services_are_sorted_by_dependency_and_then_by_name() {
-    let roles = [after("b", &["z"]), after("a", &["c"]), after("c", &[]), after("z", &["c", "absent"])];
+    let roles = vec![after("b", &["z"]), after("a", &["c"]), after("c", &[]), after("z", &["c", "absent"])];
     assert_eq!(order(&roles), ["c", "a", "z", "b"]);
     let reversed: Vec<RoleSpec> = roles.iter().rev().cloned().collect();
     assert_eq!(order(&reversed), order(&roles), "the order of the file does not matter");
@@ -27,7 +27,7 @@ fn services_are_sorted_by_dependency_and_then_by_name() {
 
 #[test]
 fn a_circle_is_an_error_that_names_its_members() {
-    let roles = [after("a", &["c"]), after("b", &["a"]), after("c", &["b"]), after("d", &["a"])];
+    let roles = vec![after("a", &["c"]), after("b", &["a"]), after("c", &["b"]), after("d", &["a"])];
     let cycle = service_order(&platform_of(&roles)).expect_err("a circle");
     assert_eq!(cycle.to_string(), "these services depend on each other in a circle: a, b, c");
 }

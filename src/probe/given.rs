@@ -103,7 +103,7 @@ impl GivenAnswers {
                 Ok(answer.read(text.as_bytes(), parse, is_http))
             }
             (_, ProbeRequest::Kafka { .. }) => Err("the case has no `metadata`".to_owned()),
-            _ => Err(format!("the case has no `answer` to `{in_full}`")),
+            _ => Err(format!("the case has no `answer` to `{}`", in_full.trim_end())),
         }
     }
 

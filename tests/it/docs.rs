@@ -4,7 +4,7 @@ use clap::error::ErrorKind;
 use es_cluster::cli::args::{Esapply, Esplan};
 use es_cluster::cli::files::DiskFiles;
 use es_cluster::cli::parse;
-use es_cluster::config::{self, Called, Spec};
+use es_cluster::config::{self, Called, ModuleFolder, ModuleOrigin, ModuleSearchPath, Spec};
 use es_cluster::diag::{SourceId, Sources};
 use es_cluster::layout::canonical;
 use kdl::{KdlDocument, KdlNode};
@@ -70,14 +70,31 @@ fn every_kdl_block_is_valid() {
             let folder = tempfile::tempdir().expect("a folder");
             let file = folder.path().join("cluster.kdl");
             fs::write(&file, &block).expect("cluster.kdl");
-            let modules = Path::new(env!("CARGO_MANIFEST_DIR")).join("modules");
-            let (loaded, mistakes) =
-                config::load(&DiskFiles, &file.to_string_lossy(), &modules.to_string_lossy(), &mut Sources::new());
+            let (loaded, mistakes) = config::load(
+                &DiskFiles,
+                &file.to_string_lossy(),
+                modules_of(&page, folder.path()),
+                &mut Sources::new(),
+            );
             let list: Vec<String> = mistakes.iter().map(ToString::to_string).collect();
             assert!(loaded.is_some() && list.is_empty(), "{}: {list:?}\n{block}", page.display());
         }
     }
     assert!(blocks_seen >= 3 && clusters_seen >= 2, "{blocks_seen} blocks, {clusters_seen} clusters");
+}
+
+/// The built-in modules, and those that a page shows. These are written into a folder.
+fn modules_of(page: &Path, folder: &Path) -> ModuleSearchPath {
+    let own = folder.join("modules");
+    fs::create_dir(&own).expect("a folder");
+    for block in blocks(&fs::read_to_string(page).expect("a page")) {
+        let Some((name, _)) = block.strip_prefix("module \"").and_then(|rest| rest.split_once('"')) else { continue };
+        fs::write(own.join(format!("{name}.kdl")), &block).expect("written");
+    }
+    let folders = [own, Path::new(env!("CARGO_MANIFEST_DIR")).join("modules")];
+    let folder =
+        |path: PathBuf| ModuleFolder { path: path.display().to_string(), origin: ModuleOrigin::Own, required: true };
+    ModuleSearchPath(folders.map(folder).into())
 }
 
 /// Whether one of the two languages has all nodes and properties of a text.

@@ -107,6 +107,7 @@ fn a_gate_is_covered_only_by_an_answer_that_was_judged() {
     let nodes = r#"answer "GET /" "{\"up\": true}"; down "node2"
         gate "ready" holds=#true; gate "ready" on="node2" holds=#false says="nothing listens""#;
     assert_eq!(one_case(nodes, &[]).code, 0);
+    assert!(one_case(nodes, &["--strict"]).stdout.contains("so --strict fails:\n  files: gate \"ready\" never fails"));
     let did = one_case(nodes, &["--strict", "--format", "json"]);
     let report: serde_json::Value = serde_json::from_str(&did.stdout).expect("JSON");
     let uncovered =

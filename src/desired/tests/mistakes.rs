@@ -65,7 +65,7 @@ fn all_mistakes_come_in_one_run() {
         .with("modules/store.kdl", "\"{{ software }}/bin/store\"", "\"store\"");
     let mistakes = world.mistakes();
     assert_eq!(mistakes.len(), 4, "{mistakes:#?}");
-    assert!(mistakes.iter().any(|mistake| mistake.contains("could see the secret")), "{mistakes:#?}");
+    assert!(mistakes.iter().any(|mistake| mistake.contains("a secret can't be in a command")), "{mistakes:#?}");
 }
 
 #[test]

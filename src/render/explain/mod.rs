@@ -301,6 +301,11 @@ fn change(page: &mut ExplainPage, module: &Module) {
             page.line(2, &format!("tiers at {what}: {}", tiers.join(", then ")));
         }
     }
+    for used in &module.uses {
+        let names: Vec<&str> = used.modules.iter().map(|name| name.as_str()).collect();
+        let condition = if used.optional { ", if it is declared" } else { "" };
+        page.line(2, &format!("is a client of {}{condition}", names.join(" or ")));
+    }
     if !module.after.is_empty() {
         let names: Vec<String> = module.after.iter().map(|name| name.value.to_string()).collect();
         page.line(2, &format!("starts after {}", and(&names)));

@@ -5,24 +5,26 @@ use crate::diag::{Code, Diag, Diagnostics};
 use crate::expr::{Context, url_host};
 use crate::model::{
     Auth, ExportedEndpoint, Exports, Expr, Login, Module, Name, ProbeKind, Schemes, SecretRef, Template, Tls, Value,
+    Version,
 };
 use indexmap::IndexMap;
 use serde_json::{Value as Json, json};
+use std::sync::Arc;
 
 /// The name of an endpoint whose module gives it none.
 const DEFAULT_LISTENER: &str = "default";
 
 /// An instance, ours or external, that listens on its module's port for clients.
-pub(super) struct Exporter<'a> {
-    pub(super) module: &'a Module,
-    pub(super) params: &'a IndexMap<Name, Value>,
+pub(super) struct Exporter {
+    pub(super) module: Arc<Module>,
+    pub(super) params: Arc<IndexMap<Name, Value>>,
     /// Its own names in templates. Those of other instances are not known yet.
     pub(super) context: Context,
     pub(super) name: String,
-    pub(super) host: &'a str,
-    pub(super) address: &'a str,
+    pub(super) host: String,
+    pub(super) address: String,
     pub(super) ordinal: Option<i64>,
-    pub(super) version: Option<&'a str>,
+    pub(super) version: Option<Version>,
 }
 
 /// An endpoint, with the account that es_cluster has for it.
@@ -40,7 +42,7 @@ pub(super) struct Account {
     pub(super) secret: SecretRef,
 }
 
-impl Exporter<'_> {
+impl Exporter {
     /// Its endpoints, the best one first.
     pub(super) fn endpoints(&self, mistakes: &mut Diagnostics) -> Vec<EndpointWithAccount> {
         match &self.module.exports {
@@ -84,7 +86,7 @@ impl Exporter<'_> {
             (None, Some(own)) => renderer.holds(own.when.as_ref())?,
             (None, None) => false,
         };
-        let address = text_or(exports.address.as_ref(), self.address, renderer)?;
+        let address = text_or(exports.address.as_ref(), &self.address, renderer)?;
         let name_in_certificate = exports.server_name.as_ref().or(own_tls.and_then(|own| own.name.as_ref()));
         let server_name = text_or(name_in_certificate.filter(|_| tls), &address, renderer)?;
         let host_port = format!("{}:{port}", url_host(&server_name));
@@ -96,7 +98,7 @@ impl Exporter<'_> {
         let auth = self.auth(renderer)?;
         let endpoint = ExportedEndpoint {
             instance: self.name.clone(),
-            host: self.host.to_owned(),
+            host: self.host.clone(),
             ordinal: self.ordinal,
             listener: text_or(exports.listener.as_ref(), DEFAULT_LISTENER, renderer)?,
             ca: non_empty(if tls { text_or(exports.ca.as_ref(), self.ca(own_tls), renderer)? } else { String::new() }),
@@ -106,7 +108,7 @@ impl Exporter<'_> {
             },
             mechanism: auth.as_ref().and_then(|auth| auth.mechanism.clone()),
             product: text_or(exports.product.as_ref(), self.module.name.as_str(), renderer)?,
-            version: self.version.map(str::to_owned),
+            version: self.version.as_ref().map(|version| version.as_str().to_owned()),
             metrics: non_empty(if metrics.starts_with('/') { format!("{url}{metrics}") } else { metrics }),
             preferred: holds_or(exports.preferred.as_ref(), true, renderer)?,
             address,

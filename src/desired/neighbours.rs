@@ -9,8 +9,12 @@ use crate::config::{params_of, ports_of, template_params, version_of, with_nodes
 use crate::diag::Diagnostics;
 use crate::expr::{self, Context, SharedValue};
 use crate::model::{Cluster, FileContent, InstanceId, Module, ModuleName, ParamType, ServiceName, Version};
-use serde_json::json;
+use serde_json::{Value as Json, json};
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+/// The name of an instance's first endpoint in its entry.
+const EXPORTS: &str = "exports";
 
 /// All instances with a process, as templates see them, sorted by name. Each value exists once, however many templates
 /// use it.
@@ -42,10 +46,22 @@ impl Neighbours {
         let mut places = BTreeMap::new();
         let mut modules: BTreeMap<String, Vec<SharedValue>> = BTreeMap::new();
         let mut services: BTreeMap<ServiceName, ServiceMembers> = BTreeMap::new();
+        let uses = declaration.modules.values().flat_map(|module| &module.uses);
+        let used: BTreeSet<&ModuleName> = uses.flat_map(|used| &used.modules).map(|module| &module.value).collect();
         for draft in drafts {
-            let endpoints = endpoints(declaration.cluster, draft, mistakes);
-            let entry = entry(draft, &endpoints);
-            providers.add(&draft.module.name.value, &draft.role.service, endpoints);
+            let exports = match exporter(declaration.cluster, draft) {
+                // Few templates read the endpoints of these, and a fleet can have tens of thousands of them.
+                Some(exporter) if draft.module.exports.is_none() && !used.contains(&draft.module.name.value) => {
+                    SharedValue::lazy_entry(EXPORTS, move || first_of(&exporter.endpoints(&mut Diagnostics::new())))
+                }
+                exporter => {
+                    let endpoints = exporter.map(|exporter| exporter.endpoints(mistakes)).unwrap_or_default();
+                    let exports = SharedValue::new(&json!({ EXPORTS: first_of(&endpoints) }));
+                    providers.add(&draft.module.name.value, &draft.role.service, endpoints);
+                    exports
+                }
+            };
+            let entry = entry(draft, exports);
             let of_module = modules.entry(snake(draft.module.name.as_str())).or_default();
             of_module.extend(serves_clients(draft).then(|| entry.clone()));
             let members = services.entry(draft.role.service.clone()).or_default();
@@ -127,36 +143,32 @@ impl ServiceValues {
 
 /// An entry of `service.instances` and of `services.NAME`. Its parameters are in `params`, and also beside it unless
 /// another value has the same name.
-fn entry(draft: &InstanceDraft<'_>, endpoints: &[EndpointWithAccount]) -> SharedValue {
+fn entry(draft: &InstanceDraft<'_>, exports: SharedValue) -> SharedValue {
     let own = json!({
         "name": draft.id.to_string(), "host": draft.id.host.as_str(), "address": draft.host.address.as_str(),
         "ordinal": draft.ordinal, "role": draft.id.role.as_str(), "label": draft.role.label, "tier": draft.tier,
         "version": draft.common.own.version.as_str(), "votes": draft.votes,
         "service_name": draft.role.service.as_str(),
     });
-    SharedValue::merged([first_endpoint(endpoints), draft.common.params_for_others.clone(), SharedValue::new(&own)])
+    SharedValue::merged([exports, draft.common.params_for_others.clone(), SharedValue::new(&own)])
 }
 
-/// `exports` in an entry.
-fn first_endpoint(endpoints: &[EndpointWithAccount]) -> SharedValue {
-    SharedValue::new(&json!({ "exports": endpoints.first().map(|first| &first.endpoint) }))
+fn first_of(endpoints: &[EndpointWithAccount]) -> Json {
+    json!(endpoints.first().map(|first| &first.endpoint))
 }
 
-fn endpoints(cluster: &Cluster, draft: &InstanceDraft<'_>, mistakes: &mut Diagnostics) -> Vec<EndpointWithAccount> {
-    if !draft.sound || !serves_clients(draft) {
-        return Vec::new();
-    }
-    let exporter = Exporter {
-        module: draft.module,
-        params: &draft.common.params,
+/// `None` for an instance that has no clients.
+fn exporter(cluster: &Cluster, draft: &InstanceDraft<'_>) -> Option<Exporter> {
+    (draft.sound && serves_clients(draft)).then(|| Exporter {
+        module: Arc::clone(draft.module),
+        params: Arc::clone(&draft.common.params),
         context: draft.common.context(cluster).and(&Context::of(draft.own_names())),
         name: draft.id.to_string(),
-        host: draft.id.host.as_str(),
-        address: draft.host.address.as_str(),
+        host: draft.id.host.to_string(),
+        address: draft.host.address.value.clone(),
         ordinal: draft.ordinal,
-        version: Some(draft.common.own.version.as_str()),
-    };
-    exporter.endpoints(mistakes)
+        version: Some(draft.common.own.version.clone()),
+    })
 }
 
 /// The instances that es_cluster does not manage, as templates see them, each with its module. Adds them to `providers`.
@@ -171,8 +183,8 @@ fn external(
         let version = version_of(cluster, role, &role.module.value);
         let params = params_of(role, None, module);
         let ports = ports_of(module, &params, version);
-        let params = with_nodes_of_ports(module, params, &ports);
-        let version = version.map(Version::as_str);
+        let params = Arc::new(with_nodes_of_ports(module, params, &ports));
+        let (own_version, version) = (version, version.map(Version::as_str));
         let common = Context::new(&template_params(&params).into());
         let for_others = params_for_others(&params);
         for (ordinal, address) in (1..).zip(&role.external) {
@@ -186,10 +198,19 @@ fn external(
                 "cluster": { "name": cluster.name.as_str() }, "version": version, "instance": own,
                 "host": { "name": address, "address": address, "number": ordinal, "labels": {} },
             }));
-            let (params, ordinal) = (&params, Some(ordinal));
-            let exporter = Exporter { module, params, context, name, host: address, address, ordinal, version };
+            let exporter = Exporter {
+                module: Arc::clone(module),
+                params: Arc::clone(&params),
+                context,
+                name,
+                host: address.clone(),
+                address: address.clone(),
+                ordinal: Some(ordinal),
+                version: own_version.cloned(),
+            };
             let endpoints = exporter.endpoints(mistakes);
-            let entry = SharedValue::merged([first_endpoint(&endpoints), for_others.clone(), SharedValue::new(&own)]);
+            let exports = SharedValue::new(&json!({ EXPORTS: first_of(&endpoints) }));
+            let entry = SharedValue::merged([exports, for_others.clone(), SharedValue::new(&own)]);
             entries.push((role.module.value.clone(), entry));
             providers.add(&role.module.value, &role.service, endpoints);
         }

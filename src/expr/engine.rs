@@ -55,6 +55,12 @@ impl SharedValue {
         Self(minijinja::value::merge_maps(maps.into_iter().map(|map| map.0)))
     }
 
+    /// A map with one entry, whose value is made when it is first read.
+    pub fn lazy_entry(name: &'static str, make: impl FnOnce() -> serde_json::Value + Send + 'static) -> Self {
+        let value: Box<dyn FnOnce() -> Value + Send> = Box::new(|| Value::from(Serde(make())));
+        Self(Value::from_object(LazyEntry { name, value: LazyLock::new(value) }))
+    }
+
     /// A map of values.
     pub fn map(pairs: impl IntoIterator<Item = (String, SharedValue)>) -> Self {
         Self(Value::from_pairs(pairs.into_iter().map(|(name, value)| (name, value.0))))
@@ -161,6 +167,23 @@ impl Object for Without {
 
     fn enumerate(self: &Arc<Self>) -> Enumerator {
         Enumerator::Seq(self.list.len().unwrap_or(0).saturating_sub(1))
+    }
+}
+
+/// See [`SharedValue::lazy_entry`].
+#[derive(Debug)]
+struct LazyEntry {
+    name: &'static str,
+    value: LazyLock<Value, Box<dyn FnOnce() -> Value + Send>>,
+}
+
+impl Object for LazyEntry {
+    fn get_value(self: &Arc<Self>, key: &Value) -> Option<Value> {
+        (key.as_str() == Some(self.name)).then(|| self.value.clone())
+    }
+
+    fn enumerate(self: &Arc<Self>) -> Enumerator {
+        Enumerator::Values(vec![Value::from(self.name)])
     }
 }
 

@@ -49,7 +49,7 @@ fn every_gate_and_rule_holds_in_one_case_and_fails_in_another() {
 #[test]
 fn an_expectation_that_is_not_met_fails_with_its_place() {
     let up = r#"answer "GET /" "{\"up\": true}";"#;
-    for (nodes, expected) in [
+    let unmet = [
         (format!(r#"{up} gate "ready" holds=#false says="not up""#), "the gate should fail, and holds"),
         (
             r#"answer "GET /" "{\"up\": 0}"; gate "ready" holds=#true"#.to_owned(),
@@ -72,12 +72,16 @@ fn an_expectation_that_is_not_met_fails_with_its_place() {
         (r#"exports scheme="https""#.to_owned(), r#"and exports "http""#),
         (r#"refused "port""#.to_owned(), "should be refused, and is accepted"),
         (r#"plan { has "restart"; }"#.to_owned(), "this needs `before`"),
-    ] {
-        let did = one_case(&nodes, &[]);
-        assert_eq!(did.code, 1, "{nodes}: {did:?}");
-        for part in [expected, "modules/files/tests/cases.kdl:3\n", "0 passed, 1 failed"] {
-            assert!(did.stdout.contains(part), "{nodes}: {part}: {did:?}");
-        }
+    ];
+    // One case on each line.
+    let cases =
+        unmet.iter().map(|(nodes, _)| format!("case \"it\" {{ roles {{ files on=\"node[1-2]\"; }}; {nodes}; }}"));
+    let folder = with_module("files", MODULE, &cases.collect::<Vec<_>>().join("\n"));
+    let did = esplan(folder.path(), &["modules", "test", "files"]);
+    assert!(did.code == 1 && did.stdout.ends_with(&format!("0 passed, {} failed\n", unmet.len())), "{did:?}");
+    for ((line, (nodes, expected)), failure) in (1..).zip(&unmet).zip(did.stdout.split("\nfailed: ").skip(1)) {
+        let place = format!("modules/files/tests/cases.kdl:{line}\n");
+        assert!(failure.contains(expected) && failure.contains(&place), "{nodes}: {failure}");
     }
 }
 

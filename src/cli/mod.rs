@@ -71,7 +71,7 @@ pub fn esplan() -> Exit {
             Some(EsplanCommand::Init(flags)) => init::init(&args.common, flags, &terminal).await,
             Some(EsplanCommand::Lock(flags)) => lock::lock(&args.common, flags, &terminal).await,
             Some(EsplanCommand::Recover(flags)) => recover::recover(&args.common, flags, &terminal).await,
-            Some(EsplanCommand::Modules(flags)) => modules::modules(&args.common, flags, &terminal).await,
+            Some(EsplanCommand::Modules(flags)) => modules::modules(&args.common, flags, &terminal),
             Some(EsplanCommand::Gates { format, selection, waive }) => {
                 gates::gates(&args.common, selection, waive, *format, &terminal).await
             }

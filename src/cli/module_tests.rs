@@ -12,8 +12,14 @@ use crate::config::{KnownModules, ModuleOrigin};
 use crate::diag::Place;
 use crate::render::count;
 use serde_json::json;
-use std::cell::LazyCell;
 use std::fmt::Write as _;
+use std::panic::resume_unwind;
+use std::sync::LazyLock;
+use std::thread;
+use tokio::runtime::Handle;
+
+/// The stack of a thread, in bytes: that of the main thread, for which the limits on nested text are made.
+const STACK: usize = 8 << 20;
 
 /// Flags of `esplan modules test`.
 #[derive(Debug, Clone, clap::Args)]
@@ -30,27 +36,35 @@ pub struct ModuleTestFlags {
     pub format: PlainFormat,
 }
 
-pub(super) async fn test(common: &CommonFlags, flags: &ModuleTestFlags, terminal: &Terminal) -> Result<Exit, CliError> {
+pub(super) fn test(common: &CommonFlags, flags: &ModuleTestFlags, terminal: &Terminal) -> Result<Exit, CliError> {
     let search_path = load::module_folders(common)?;
     let (folders, mistakes) = search_path.modules(&DiskFiles);
     if !mistakes.is_empty() {
         return Err(CliError::Diagnostics(mistakes));
     }
-    let in_use = LazyCell::new(|| KnownModules::read(&DiskFiles, search_path.clone()));
+    let in_use = LazyLock::new(|| KnownModules::read(&DiskFiles, search_path.clone()));
     // Cases are not pinned. Those of this release are about its own modules.
-    let of_release = LazyCell::new(|| KnownModules::read(&DiskFiles, built_in::FOLDER));
+    let of_release = LazyLock::new(|| KnownModules::read(&DiskFiles, built_in::FOLDER));
     let names: Vec<&String> =
         if flags.names.is_empty() { folders.keys().collect() } else { flags.names.iter().collect() };
-    let mut reports = Vec::new();
-    for name in names {
+    let runtime = Handle::current();
+    let test_one = &|name: &String| {
         let (modules, folder) = match folders.get(name) {
             Some(folder) if folder.origin == ModuleOrigin::Own => (&*in_use, folder.path.as_str()),
             Some(_) => (&*of_release, built_in::FOLDER),
             None => (&*in_use, built_in::FOLDER),
         };
-        let report = cases::test_module(&DiskFiles, modules, name, folder).await;
-        reports.push(report.map_err(|mistakes| CliError::new(render_diagnostics(&mistakes, terminal.colour())))?);
-    }
+        runtime.block_on(cases::test_module(&DiskFiles, modules, name, folder))
+    };
+    // Cases only compute, so each module gets a thread.
+    let results: Vec<_> = thread::scope(|scope| {
+        let start = |name| thread::Builder::new().stack_size(STACK).spawn_scoped(scope, move || test_one(name));
+        let threads = names.into_iter().map(start).collect::<Result<Vec<_>, _>>()?;
+        Ok(threads.into_iter().map(|thread| thread.join().unwrap_or_else(|panic| resume_unwind(panic))).collect())
+    })
+    .map_err(|cause: std::io::Error| CliError::new(format!("a thread can't be started: {cause}")))?;
+    let reports = results.into_iter().collect::<Result<Vec<_>, _>>();
+    let reports = reports.map_err(|mistakes| CliError::new(render_diagnostics(&mistakes, terminal.colour())))?;
     terminal.print(&match flags.format {
         PlainFormat::Text => text(&reports, flags.strict),
         PlainFormat::Json => format!("{:#}\n", json!({ "modules": reports.iter().map(json).collect::<Vec<_>>() })),

@@ -42,10 +42,10 @@ pub enum ModulesCommand {
 }
 
 /// Lists the modules, copies one, or tests them.
-pub(crate) async fn modules(common: &CommonFlags, flags: &ModulesFlags, terminal: &Terminal) -> Result<Exit, CliError> {
+pub(crate) fn modules(common: &CommonFlags, flags: &ModulesFlags, terminal: &Terminal) -> Result<Exit, CliError> {
     match &flags.command {
         Some(ModulesCommand::Copy { module }) => copy(common, module, terminal),
-        Some(ModulesCommand::Test(flags)) => module_tests::test(common, flags, terminal).await,
+        Some(ModulesCommand::Test(flags)) => module_tests::test(common, flags, terminal),
         None => {
             let modules = with_folders(common)?;
             terminal.print(&match flags.format {

@@ -82,7 +82,7 @@ pub(super) fn is_available(cache: &Cache, locked: &Locked) -> bool {
 /// neither the bundle nor its files, [`ArtifactError::Corrupt`] when bytes in the cache are wrong (the file is
 /// renamed).
 pub fn ensure_bundle(cache: &Cache, key: &LockKey, locked: Option<&Locked>) -> Result<PathBuf, ArtifactError> {
-    let what = super::needed_artifacts::label(key);
+    let what = key.to_string();
     let Some(part) = locked.and_then(|locked| locked.bundle.as_ref()) else {
         return Err(ArtifactError::NotLocked { what });
     };

@@ -12,12 +12,15 @@ mod bundle;
 mod cache;
 mod checksum;
 mod client;
+mod describe;
 mod error;
 mod fetch;
+mod inspect;
 mod lock;
 mod make;
 mod needed_artifacts;
 mod recipe;
+mod resolve;
 #[cfg(test)]
 mod tests;
 
@@ -25,7 +28,8 @@ pub use bundle::{ArchiveRefusal, RefusedArchive};
 pub use cache::{Cache, write_whole};
 pub use client::{ClientError, Clients};
 pub use error::ArtifactError;
-pub use lock::{LockError, LockEvent, LockRequest, Reporter, Unobtainable, lock};
+pub use lock::{LockError, LockRequest, lock};
 pub use make::{ensure_bundle, ensure_part};
 pub use needed_artifacts::{ArtifactModules, BadNeed};
 pub use recipe::BadSource;
+pub use resolve::{LockEvent, Reporter, Unobtainable};

@@ -4,8 +4,10 @@ use super::bundle::inner_path;
 use super::recipe::{BadSource, Recipe, RecipeSubject};
 use crate::diag::{Code, Diag, Span};
 use crate::expr;
-use crate::lock::LockKey;
-use crate::model::{Artifact, ArtifactSource, Cluster, Module, ModuleName, Role, Version, is_name};
+use crate::lock::{Lock, LockKey};
+use crate::model::{
+    Artifact, ArtifactSource, Cluster, HostSpec, Module, ModuleName, Processor, Requirement, Role, Version, is_name,
+};
 use indexmap::IndexMap;
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
@@ -22,6 +24,10 @@ pub(super) struct NeededArtifact {
     pub(super) recipes: Vec<Recipe>,
     /// Folder below the software folder; only for plugins.
     pub(super) into: String,
+    /// The paths of its module's `part` nodes, sorted.
+    pub(super) parts: Vec<String>,
+    /// Whether a host that does not have the default processor gets it.
+    pub(super) serves_other_processors: bool,
 }
 
 /// A mistake in the cluster file or a module: the sources of an artifact are not known.
@@ -83,82 +89,104 @@ impl BadNeed {
     }
 }
 
-/// `MODULE VERSION` or `MODULE plugin NAME VERSION`, for messages.
-pub(super) fn label(key: &LockKey) -> String {
-    match &key.plugin {
-        None => format!("{} {}", key.module, key.version),
-        Some(plugin) => format!("{} plugin {plugin} {}", key.module, key.version),
-    }
-}
-
-/// All artifacts in use, sorted by key; or all mistakes.
-pub(super) fn needs(cluster: &Cluster, modules: &ArtifactModules) -> Result<Vec<NeededArtifact>, Vec<BadNeed>> {
-    let mut search = Search { cluster, modules, needed: BTreeMap::new(), bad: Vec::new(), done: BTreeSet::new() };
+/// All artifacts in use, sorted by key; or all mistakes. Required software that may lie inside other software is among
+/// them once `locked` says that it does not.
+pub(super) fn needs(
+    cluster: &Cluster,
+    modules: &ArtifactModules,
+    locked: &Lock,
+) -> Result<Vec<NeededArtifact>, Vec<BadNeed>> {
+    let mut search =
+        Search { cluster, modules, locked, needed: BTreeMap::new(), bad: Vec::new(), done: BTreeSet::new() };
     for role in &cluster.roles {
-        search.module(&role.module.value, Some(role), 0);
+        for processor in processors(role.hosts.iter().filter_map(|name| cluster.hosts.get(&name.value))) {
+            search.module(&role.module.value, SoftwareUser { role: Some(role), processor }, 0);
+        }
     }
     match ModuleName::new(cluster.supervisor.as_str()) {
-        Ok(module) => search.module(&module, None, 0),
-        Err(_) => search.bad.push(BadNeed::NoModule { module: cluster.supervisor.to_string() }),
+        Ok(module) => {
+            for processor in processors(cluster.hosts.values()) {
+                search.module(&module, SoftwareUser { role: None, processor }, 0);
+            }
+        }
+        Err(_) => search.bad(BadNeed::NoModule { module: cluster.supervisor.to_string() }),
     }
     if search.bad.is_empty() { Ok(search.needed.into_values().collect()) } else { Err(search.bad) }
+}
+
+/// The processors of these hosts; the default one if there is no host.
+fn processors<'a>(hosts: impl Iterator<Item = &'a HostSpec>) -> BTreeSet<Processor> {
+    let processors: BTreeSet<Processor> = hosts.map(|host| host.processor).collect();
+    if processors.is_empty() { [Processor::default()].into() } else { processors }
 }
 
 /// Deepest chain of required modules. Another stage reports circles; here the limit only ends them.
 const MAX_DEPTH: u32 = 32;
 
+/// The instances of a role that have one processor. The supervisor has no role.
+#[derive(Clone, Copy)]
+struct SoftwareUser<'a> {
+    role: Option<&'a Role>,
+    processor: Processor,
+}
+
 struct Search<'a> {
     cluster: &'a Cluster,
     modules: &'a ArtifactModules,
+    locked: &'a Lock,
     needed: BTreeMap<LockKey, NeededArtifact>,
     bad: Vec<BadNeed>,
-    done: BTreeSet<(ModuleName, Option<Version>)>,
+    done: BTreeSet<LockKey>,
 }
 
 impl Search<'_> {
-    fn module(&mut self, name: &ModuleName, role: Option<&Role>, depth: u32) {
+    fn module(&mut self, name: &ModuleName, user: SoftwareUser<'_>, depth: u32) {
         let Some(module) = self.modules.get(name).map(Arc::clone) else {
             return self.bad(BadNeed::NoModule { module: name.to_string() });
         };
         let spec = self.cluster.versions.get(name);
-        let version = role.and_then(|role| role.versions.get(name)).or(spec.map(|spec| &spec.version));
-        let version = version.map(|version| version.value.clone());
-        if let Some(artifact) = &module.artifact
-            && self.done.insert((name.clone(), version.clone()))
-        {
-            match &version {
-                None => self.bad(BadNeed::NoVersion { module: name.to_string() }),
-                Some(version) => {
-                    self.software(name, version, artifact);
-                    for (plugin, plugged) in spec.into_iter().flat_map(|spec| &spec.plugins) {
-                        self.plugin(&module, version, plugin, &plugged.value);
-                    }
+        let version = user.role.and_then(|role| role.versions.get(name)).or(spec.map(|spec| &spec.version));
+        let key = version.map(|version| LockKey::new(name.clone(), None, version.value.clone()).on(user.processor));
+        match (&module.artifact, &key) {
+            (Some(_), None) => self.bad(BadNeed::NoVersion { module: name.to_string() }),
+            (Some(artifact), Some(key)) if self.done.insert(key.clone()) => {
+                self.software(key, artifact);
+                for (plugin, plugged) in spec.into_iter().flat_map(|spec| &spec.plugins) {
+                    self.plugin(&module, key, plugin, &plugged.value);
                 }
             }
+            _ => {}
         }
-        if depth < MAX_DEPTH {
-            for required in &module.requires {
-                self.module(&required.module.value, role, depth + 1);
+        for required in module.requires.iter().filter(|_| depth < MAX_DEPTH) {
+            if depth > 0 || !self.may_be_bundled(required, key.as_ref(), user.role) {
+                self.module(&required.module.value, user, depth + 1);
             }
         }
     }
 
-    fn software(&mut self, name: &ModuleName, version: &Version, artifact: &Artifact) {
-        let key = LockKey { module: name.clone(), plugin: None, version: version.clone() };
-        let subject = RecipeSubject { version, plugin: None };
-        self.add(key, &artifact.sources, subject, String::new(), artifact.span);
+    /// Whether a role takes required software from its own, or may do so when that is locked.
+    fn may_be_bundled(&self, required: &Requirement, own: Option<&LockKey>, role: Option<&Role>) -> bool {
+        let Some(path) = role.and_then(|role| required.bundled_for(self.cluster, role)) else { return false };
+        own.and_then(|key| self.locked.entry(key)).is_none_or(|locked| locked.has_part(path) == Some(true))
     }
 
-    fn plugin(&mut self, module: &Module, version: &Version, plugin: &str, plugged: &Version) {
-        let name = &module.name.value;
-        let key = LockKey { module: name.clone(), plugin: Some(plugin.to_owned()), version: plugged.clone() };
-        let what = label(&key);
+    fn software(&mut self, key: &LockKey, artifact: &Artifact) {
+        let subject = RecipeSubject { version: &key.version, plugin: None, processor: key.processor };
+        let Some(need) = self.need(key.clone(), &artifact.sources, subject, artifact.span) else { return };
+        let parts: BTreeSet<String> = artifact.parts.iter().map(|part| part.path.clone()).collect();
+        self.add(NeededArtifact { parts: parts.into_iter().collect(), ..need });
+    }
+
+    fn plugin(&mut self, module: &Module, software: &LockKey, plugin: &str, plugged: &Version) {
+        let key = LockKey { plugin: Some(plugin.to_owned()), version: plugged.clone(), ..software.clone() };
+        let what = key.to_string();
         let Some(plugins) = &module.plugins else {
-            return self.bad(BadNeed::Plugin { what, why: format!("the module {name} takes no plugins") });
+            return self.bad(BadNeed::Plugin { what, why: format!("the module {} takes no plugins", key.module) });
         };
         if !is_name(plugin) {
             return self.bad(BadNeed::Plugin { what, why: "this is not a valid name".to_owned() });
         }
+        let version = &software.version;
         let context = json!({
             "version": version.as_str(),
             "plugin": { "name": plugin, "version": plugged.as_str() },
@@ -169,39 +197,67 @@ impl Search<'_> {
         match into {
             Err(why) => self.bad(BadNeed::Plugin { what, why }),
             Ok(into) => {
-                let subject = RecipeSubject { version, plugin: Some((plugin, plugged)) };
-                self.add(key, &plugins.sources, subject, into, plugins.into.0.span);
+                let subject = RecipeSubject { version, plugin: Some((plugin, plugged)), processor: key.processor };
+                if let Some(need) = self.need(key, &plugins.sources, subject, plugins.into.0.span) {
+                    self.add(NeededArtifact { into, ..need });
+                }
             }
         }
     }
 
-    fn add(&mut self, key: LockKey, sources: &[ArtifactSource], subject: RecipeSubject<'_>, into: String, span: Span) {
-        let what = label(&key);
-        let mut recipes = Vec::new();
-        let known_bad = self.bad.len();
+    /// An artifact with its recipes. It gets the key of the default processor if that has the same ones.
+    fn need(
+        &mut self,
+        key: LockKey,
+        sources: &[ArtifactSource],
+        subject: RecipeSubject<'_>,
+        span: Span,
+    ) -> Option<NeededArtifact> {
+        let what = key.to_string();
+        let (mut recipes, mut is_usable) = (Vec::new(), true);
         for source in sources {
             match Recipe::of(source, subject) {
                 Ok(recipe) => recipes.extend(recipe),
-                Err(why) => self.bad(BadNeed::Source { what: what.clone(), why, span: source.span }),
+                Err(why) => {
+                    self.bad(BadNeed::Source { what: what.clone(), why, span: source.span });
+                    is_usable = false;
+                }
             }
         }
-        if self.bad.len() > known_bad {
-            return;
+        if is_usable && recipes.is_empty() {
+            self.bad(BadNeed::NoSource { what, span });
+            return None;
         }
-        if recipes.is_empty() {
-            return self.bad(BadNeed::NoSource { what, span });
-        }
-        let need = NeededArtifact { key: key.clone(), recipes, into };
-        match self.needed.get(&key) {
-            Some(known) if *known != need => self.bad(BadNeed::Plugin {
-                what,
+        let serves_other_processors = !key.processor.is_default();
+        let by_default = RecipeSubject { processor: Processor::default(), ..subject };
+        let default_recipes = sources.iter().filter_map(|source| Recipe::of(source, by_default).ok().flatten());
+        let key = if default_recipes.eq(recipes.iter().cloned()) { key.on(Processor::default()) } else { key };
+        is_usable.then(|| NeededArtifact {
+            key,
+            recipes,
+            into: String::new(),
+            parts: Vec::new(),
+            serves_other_processors,
+        })
+    }
+
+    fn add(&mut self, need: NeededArtifact) {
+        match self.needed.get_mut(&need.key) {
+            None => _ = self.needed.insert(need.key.clone(), need),
+            Some(known) if known.recipes == need.recipes && known.into == need.into => {
+                known.serves_other_processors |= need.serves_other_processors;
+            }
+            Some(_) => self.bad(BadNeed::Plugin {
+                what: need.key.to_string(),
                 why: "two versions of the software use it, with different sources".to_owned(),
             }),
-            _ => _ = self.needed.insert(key, need),
         }
     }
 
+    /// Many roles may have the same mistake.
     fn bad(&mut self, bad: BadNeed) {
-        self.bad.push(bad);
+        if self.bad.iter().all(|known| known.to_string() != bad.to_string()) {
+            self.bad.push(bad);
+        }
     }
 }

@@ -3,8 +3,7 @@
 
 use super::bundle::{BundleLayout, inner_path};
 use crate::expr;
-use crate::model::{ArtifactSource, SourceKind, Template, Version};
-use indexmap::IndexMap;
+use crate::model::{ArtifactSource, Processor, SourceKind, Template, Version};
 use serde_json::json;
 use std::fmt;
 
@@ -15,6 +14,8 @@ pub(super) struct RecipeSubject<'a> {
     pub(super) version: &'a Version,
     /// Name and version of a plugin, for its source.
     pub(super) plugin: Option<(&'a str, &'a Version)>,
+    /// The processor of the hosts that it is for.
+    pub(super) processor: Processor,
 }
 
 /// One source of one artifact, rendered.
@@ -22,6 +23,10 @@ pub(super) struct RecipeSubject<'a> {
 pub(super) struct Recipe {
     pub(super) kind: RecipeKind,
     pub(super) layout: BundleLayout,
+    /// The processor that a client is asked for. The default one where the texts alone say what is fetched.
+    pub(super) processor: Processor,
+    /// What the software is, if its vendor did not release it so.
+    pub(super) unofficial: Option<String>,
 }
 
 /// The kind of a source, with checked texts.
@@ -62,7 +67,7 @@ fn bad(text: &str, why: impl Into<String>) -> BadSource {
 impl Recipe {
     /// Renders a source; `None` when its `when` does not hold.
     pub(super) fn of(source: &ArtifactSource, subject: RecipeSubject<'_>) -> Result<Option<Self>, BadSource> {
-        let context = subject.context(&source.version_map);
+        let context = subject.context(source);
         if let Some(when) = &source.when {
             let text = when.0.value.as_str();
             if !expr::eval_bool(text, &context).map_err(|why| bad(text, why.to_string()))? {
@@ -80,7 +85,12 @@ impl Recipe {
                 inner_path(&rendered).map_err(|why| bad(&rendered, why))
             }
         };
-        let mut layout = BundleLayout { root: place(&source.root)?, into: place(&source.into)?, as_it_is: false };
+        let mut layout = BundleLayout {
+            root: place(&source.root)?,
+            into: place(&source.into)?,
+            as_it_is: false,
+            without: source.without.clone(),
+        };
         let kind = match &source.kind {
             SourceKind::File { name } => RecipeKind::File { name: file_name(text(name)?)? },
             SourceKind::Url { url, sha512 } => {
@@ -100,12 +110,15 @@ impl Recipe {
             SourceKind::Deb { package } => RecipeKind::Deb { package: package_name(text(package)?)? },
             SourceKind::System { program } => RecipeKind::System { program: program_name(text(program)?)? },
         };
-        Ok(Some(Self { kind, layout }))
+        let asks_for_processor = matches!(kind, RecipeKind::Pypi { .. } | RecipeKind::Deb { .. });
+        let processor = if asks_for_processor { subject.processor } else { Processor::default() };
+        Ok(Some(Self { kind, layout, processor, unofficial: source.unofficial.clone() }))
     }
 
     /// The whole text of the source, if it always means the same bytes.
     pub(super) fn fixed(&self) -> Option<String> {
         match &self.kind {
+            RecipeKind::Pypi { .. } if !self.processor.is_default() => Some(format!("{self} for {}", self.processor)),
             RecipeKind::Maven { .. } | RecipeKind::Pypi { .. } => Some(self.to_string()),
             RecipeKind::Url { sha512, .. } => sha512.as_ref().map(|sum| format!("{self} sha512={sum}")),
             RecipeKind::File { .. } | RecipeKind::Deb { .. } | RecipeKind::System { .. } => None,
@@ -114,17 +127,21 @@ impl Recipe {
 }
 
 impl RecipeSubject<'_> {
-    /// `version`, `plugin.name` and `plugin.version`. The artifact's own version goes through `version-map`.
-    fn context(&self, map: &IndexMap<String, String>) -> serde_json::Value {
+    /// `version`, `processor`, `plugin.name` and `plugin.version`. The artifact's own version goes through `version-map`.
+    fn context(&self, source: &ArtifactSource) -> serde_json::Value {
+        let is_ours = |(name, _): &(&String, &String)| Processor::named(name) == Some(self.processor);
+        let processor = source.processor_map.iter().find(is_ours).map_or(self.processor.as_str(), |(_, theirs)| theirs);
+        let map = &source.version_map;
         let mapped = |version: &Version| {
             let same = |known: &&String| Version::parse(known).is_ok_and(|known| known == *version);
             let key = map.keys().find(|known| *known == version.as_str()).or_else(|| map.keys().find(same));
             key.and_then(|key| map.get(key)).cloned().unwrap_or_else(|| version.to_string())
         };
         match self.plugin {
-            None => json!({ "version": mapped(self.version) }),
+            None => json!({ "version": mapped(self.version), "processor": processor }),
             Some((name, version)) => {
-                json!({ "version": self.version.as_str(), "plugin": { "name": name, "version": mapped(version) } })
+                let plugin = json!({ "name": name, "version": mapped(version) });
+                json!({ "version": self.version.as_str(), "processor": processor, "plugin": plugin })
             }
         }
     }
@@ -149,6 +166,9 @@ impl fmt::Display for Recipe {
             if !value.is_empty() {
                 write!(f, " {key}={value}")?;
             }
+        }
+        if !self.layout.without.is_empty() {
+            write!(f, " without={}", self.layout.without.join(","))?;
         }
         Ok(())
     }

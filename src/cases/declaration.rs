@@ -2,9 +2,9 @@
 
 use crate::config::{Files, KnownModules, Loaded};
 use crate::desired::{self, Platform};
-use crate::diag::{Diag, Diagnostics};
-use crate::lock::{LockKey, made_up_lock};
-use crate::model::{Digest, ModuleCase, ModuleName, Secret};
+use crate::diag::{Code, Diag, Diagnostics};
+use crate::lock::{Lock, made_up_lock};
+use crate::model::{Contents, Digest, ModuleCase, ModuleName, Secret};
 
 /// The name of a case's `cluster.kdl` in reports.
 pub(super) const FILE: &str = "(declaration)";
@@ -28,23 +28,37 @@ pub(super) fn render(
     let (loaded, mistakes, sources) = modules.load(&CaseFiles { files, folder, path: &path, text }, &path);
     let reports = |mistakes: Diagnostics| mistakes.into_reports(&sources);
     let loaded = loaded.ok_or_else(|| reports(mistakes))?;
-    let (platform, mistakes) =
-        expand_alone(&loaded, |key| case.locked_source.clone().filter(|_| key.module == *module));
+    let lock = lock_of(case, module, &loaded).map_err(|diag| vec![*diag])?;
+    let (platform, mistakes) = expand_alone(&loaded, &lock);
     Ok(CasePlatform { platform: platform.ok_or_else(|| reports(mistakes))?, loaded })
 }
 
-/// Renders a declaration without its lock and without the values of its secrets. `source_of` gives the source of
-/// an artifact, where it is known.
-pub fn expand_alone(
-    loaded: &Loaded,
-    source_of: impl Fn(&LockKey) -> Option<String>,
-) -> (Option<Platform>, Diagnostics) {
+/// A made-up lock with what a case says about the software of its module.
+fn lock_of(case: &ModuleCase, module: &ModuleName, loaded: &Loaded) -> Result<Lock, Box<Diag>> {
+    let artifact = loaded.modules.get(module).and_then(|module| module.artifact.as_ref());
+    let parts: Vec<&String> = artifact.iter().flat_map(|artifact| &artifact.parts).map(|part| &part.path).collect();
+    if let Some(unknown) = case.contains.iter().flatten().find(|path| !parts.contains(&&path.value)) {
+        let diag = Diag::nowhere(Code::Unresolved, format!("the software of {module} has no part `{unknown}`"));
+        return Err(Box::new(diag.help("`contains` takes the paths that `part` names in `artifact`")));
+    }
+    let contents = case.contains.as_ref().map(|contained| {
+        let parts = parts.iter().map(|path| ((*path).clone(), contained.iter().any(|one| one.value == **path)));
+        Contents { parts: parts.collect(), ..Contents::default() }
+    });
+    let mut lock = made_up_lock(&loaded.cluster);
+    for (_, locked) in lock.artifacts.iter_mut().filter(|(key, _)| key.module == *module) {
+        locked.source = case.locked_source.clone().unwrap_or_default();
+        locked.contents.clone_from(&contents);
+    }
+    Ok(lock)
+}
+
+/// Renders a declaration without the values of its secrets. Software that `known` does not have is made up.
+pub fn expand_alone(loaded: &Loaded, known: &Lock) -> (Option<Platform>, Diagnostics) {
     let without_value = |name: &String| (name.clone(), Secret::sealed(Digest::of(name.as_bytes())));
     let secrets = loaded.cluster.secrets.keys().map(without_value).collect();
     let mut lock = made_up_lock(&loaded.cluster);
-    for (key, locked) in &mut lock.artifacts {
-        locked.source = source_of(key).unwrap_or_default();
-    }
+    lock.artifacts.extend(known.artifacts.clone());
     desired::expand(loaded, &lock, Digest::of(b""), &secrets)
 }
 

@@ -93,7 +93,7 @@ fn add_placeholders(lock: &mut Lock, loaded: &Loaded) {
     let cluster = &loaded.cluster;
     let mut keys: Vec<LockKey> = Vec::new();
     let mut add = |module: &ModuleName, plugin: Option<String>, version: &Version| {
-        keys.push(LockKey { module: module.clone(), plugin, version: version.clone() });
+        keys.push(LockKey::new(module.clone(), plugin, version.clone()));
     };
     for (module, spec) in &cluster.versions {
         add(module, None, &spec.version.value);
@@ -107,6 +107,6 @@ fn add_placeholders(lock: &mut Lock, loaded: &Loaded) {
     for key in keys {
         let name = key.to_string().replace(' ', "-");
         let bundle = Some(Bundle { bundle: Digest::of(name.as_bytes()), name, size: 0, into: String::new() });
-        lock.artifacts.entry(key).or_insert(Locked { source: String::new(), files: Vec::new(), bundle, system: None });
+        lock.artifacts.entry(key).or_insert(Locked { bundle, ..Locked::default() });
     }
 }

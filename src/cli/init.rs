@@ -51,7 +51,7 @@ pub(crate) async fn init(common: &CommonFlags, flags: &InitFlags, terminal: &Ter
     let text = layout::canonical("cluster.kdl", &text, SourceId(0)).unwrap_or(text);
     write(&common.file, &text)?;
     terminal.print(&format!("{}: written\n", common.file.display()));
-    let lock_flags = LockFlags { install: None, update_modules: false, replace: false };
+    let lock_flags = LockFlags::default();
     lock(common, &lock_flags, terminal).await?;
     terminal.print("Next: `esplan` shows the plan, `esapply` applies it.\n");
     Ok(Exit::Done)

@@ -7,7 +7,7 @@ use super::flags::CommonFlags;
 use super::load::{self, LoadedFiles};
 use super::terminal::Terminal;
 use super::world::open_cache;
-use super::{lost_lock, pinned_modules};
+use super::{lock_warnings, lost_lock, pinned_modules};
 use crate::artifact::{self, Clients, LockError, LockEvent, Unobtainable};
 use crate::config::{ModuleFile, ModuleOrigin, Reach};
 use crate::lock::Lock;
@@ -23,7 +23,7 @@ use std::time::{Duration, Instant};
 const REMIND_EVERY: Duration = Duration::from_secs(10);
 
 /// Flags of `esplan lock`.
-#[derive(Debug, Clone, clap::Args)]
+#[derive(Debug, Clone, Default, clap::Args)]
 #[command(after_help = super::examples::LOCK)]
 pub struct LockFlags {
     /// A folder of vendor downloads to search first.
@@ -32,6 +32,9 @@ pub struct LockFlags {
     /// Pin the modules of the installed release, and show what they change.
     #[arg(long)]
     pub update_modules: bool,
+    /// Choose the source of a module's software anew. Other files are a change of software in the next plan.
+    #[arg(long, value_name = "MODULE")]
+    pub refresh: Vec<String>,
     /// Write a new lock although hosts run other software of the same versions.
     #[arg(long)]
     pub replace: bool,
@@ -49,10 +52,11 @@ pub(crate) async fn lock(common: &CommonFlags, flags: &LockFlags, terminal: &Ter
 
     let vendor_folders: Vec<PathBuf> =
         flags.install.iter().cloned().chain([load::beside(&common.file, "install")]).collect();
+    let kept = without_refreshed(&existing, &flags.refresh)?;
     let request = artifact::LockRequest {
         cluster: &loaded.cluster,
         modules: &loaded.modules,
-        existing: Some(&existing),
+        existing: Some(&kept),
         vendor: &vendor_folders,
         clients: &Clients::default(),
     };
@@ -65,11 +69,14 @@ pub(crate) async fn lock(common: &CommonFlags, flags: &LockFlags, terminal: &Ter
     };
     let cache = open_cache()?;
     let locking = artifact::lock(&cache, &request, &report);
-    let (lock, missing) = match with_reminders(locking, &fetched_now, terminal).await {
+    let (mut lock, missing) = match with_reminders(locking, &fetched_now, terminal).await {
         Ok(lock) => (lock, Vec::new()),
         Err(LockError::Unobtainable { locked, missing }) => (locked, missing),
         Err(error) => return Err(CliError::new(error.to_string())),
     };
+    // A refresh that finds nothing leaves the entry as it was.
+    let earlier = missing.iter().filter_map(|artifact| existing.artifacts.get_key_value(&artifact.key));
+    lock.artifacts.extend(earlier.map(|(key, locked)| (key.clone(), locked.clone())));
     if is_new && missing.is_empty() && !flags.replace {
         let platform = platform_without_secrets(&loaded, &lock, &sources)?;
         lost_lock::compare_with_hosts(common, &platform, terminal).await?;
@@ -81,12 +88,30 @@ pub(crate) async fn lock(common: &CommonFlags, flags: &LockFlags, terminal: &Ter
     let pins: Vec<ModuleFile> = loaded.module_files.iter().filter(|file| !is_own(file)).cloned().collect();
     pinned_modules::write(&common.file, &pins)?;
     write_lock(&path, &existing, &lock)?;
+    for warning in lock_warnings::warnings(&lock, &loaded.modules, &vendor_folders) {
+        terminal.complain(&warning);
+    }
     let summary = format!("{}: {} locked", path.display(), count(lock.artifacts.len(), "artifact"));
     if !missing.is_empty() {
         return Err(not_locked(&summary, &missing, &loaded.modules));
     }
     terminal.print(&format!("{summary}\n"));
     Ok(Exit::Done)
+}
+
+/// The lock without the entries of these modules.
+fn without_refreshed(existing: &Lock, modules: &[String]) -> Result<Lock, CliError> {
+    let locked: BTreeSet<&str> = existing.artifacts.keys().map(|key| key.module.as_str()).collect();
+    if let Some(unknown) = modules.iter().find(|name| !locked.contains(name.as_str())) {
+        let help = match Vec::from_iter(locked).join(", ") {
+            names if names.is_empty() => "run `esplan lock` without --refresh".to_owned(),
+            names => format!("name one of: {names}"),
+        };
+        return Err(CliError::with_help(format!("cluster.lock has no software of `{unknown}`"), help));
+    }
+    let mut kept = existing.clone();
+    kept.artifacts.retain(|key, _| !modules.iter().any(|name| name == key.module.as_str()));
+    Ok(kept)
 }
 
 fn write_lock(path: &Path, existing: &Lock, lock: &Lock) -> Result<(), CliError> {

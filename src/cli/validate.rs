@@ -23,7 +23,7 @@ pub(crate) fn validate(
     let waivers = selection::waivers(waive)?;
     let checked = load::read_reach(common, Reach::All).and_then(|LoadedFiles { loaded, mut sources, .. }| {
         let (lock, _) = load::read_lock(common, &mut sources)?;
-        let (platform, mistakes) = cases::expand_alone(&loaded, |key| Some(lock.artifacts.get(key)?.source.clone()));
+        let (platform, mistakes) = cases::expand_alone(&loaded, &lock);
         let Some(platform) = platform else {
             return Err(CliError::Diagnostics([loaded.declared.diags(), mistakes.into_reports(&sources)].concat()));
         };

@@ -6,7 +6,7 @@
 use super::Instance;
 use super::context::snake;
 use super::json_line::json_line;
-use crate::model::{Name, Value};
+use crate::model::{Name, PARTS, Value};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value as Json};
 use std::collections::BTreeMap;
@@ -64,8 +64,12 @@ impl Instance {
         let required = self.module.requires.iter().map(|need| snake(need.module.as_str()));
         let params = self.params.keys().map(|name| snake(name.as_str()));
         let fixed = ["software", "version", "plugins", "host", "instance"].map(str::to_owned);
-        let names =
-            params.chain(required).chain(fixed).filter_map(|name| Some((name.clone(), self.context.get(&name)?)));
+        let parts = PARTS.iter().filter(|_| self.module.has_parts()).map(|name| (*name).to_owned());
+        let names = params
+            .chain(required)
+            .chain(fixed)
+            .chain(parts)
+            .filter_map(|name| Some((name.clone(), self.context.get(&name)?)));
         let about = About {
             format: FORMAT,
             module: self.module.name.value.to_string(),

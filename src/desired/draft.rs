@@ -3,14 +3,16 @@
 use super::context;
 use super::paths::{self, Folders};
 use super::render::Renderer;
-use super::software::{self, Used};
+use super::software::{ModuleSoftware, SoftwareUse};
 use crate::config::{params_of, ports_of, template_params, with_nodes_of_ports};
 use crate::diag::{Code, Diag, Diagnostics};
 use crate::expr::{Context, Memo, SharedValue, Watched};
 use crate::lock::Lock;
-use crate::model::{Cluster, HostName, HostSpec, InstanceId, Module, ModuleName, Name, Role, Value, Version};
+use crate::model::{
+    Cluster, HostName, HostSpec, InstanceId, Module, ModuleName, Name, Processor, Role, Value, Version,
+};
 use indexmap::IndexMap;
-use serde_json::{Map, json};
+use serde_json::json;
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -41,7 +43,7 @@ pub(super) struct InstanceDraft<'a> {
     pub(super) sound: bool,
 }
 
-/// The common part of a role's instances. Hosts with their own parameters or folders have their own common part.
+/// The common part of a role's instances. Hosts with their own parameters, folders or processor have their own common part.
 /// Whatever depends only on it is made once.
 pub(super) struct RoleCommon {
     /// Identifies it.
@@ -52,10 +54,8 @@ pub(super) struct RoleCommon {
     /// The ports that these instances listen on, by parameter.
     pub(super) ports: Arc<BTreeMap<Name, u16>>,
     pub(super) folders: Folders,
-    /// Its own software.
-    pub(super) own: Used,
-    /// The software of required modules.
-    pub(super) required: BTreeMap<ModuleName, Used>,
+    /// Its own software, and that of required modules.
+    pub(super) used: ModuleSoftware,
     /// Folder names of its software, its own first.
     pub(super) software: Arc<[String]>,
     memos: RefCell<Memos>,
@@ -93,7 +93,7 @@ pub(super) fn all<'a>(
         let mut special: BTreeSet<&HostName> = role.overrides.keys().collect();
         special.extend(role.own_folders.keys());
         special.extend(role.free.iter().filter_map(|entry| entry.host.as_ref()));
-        let mut commons: BTreeMap<(String, Option<&HostName>), Option<Rc<RoleCommon>>> = BTreeMap::new();
+        let mut commons: BTreeMap<(String, Processor, Option<&HostName>), Option<Rc<RoleCommon>>> = BTreeMap::new();
         for place in &role.hosts {
             let Some(host) = cluster.hosts.get(&place.value) else { continue };
             let prefix = prefix(cluster, host);
@@ -107,9 +107,9 @@ pub(super) fn all<'a>(
                 .or_insert_with(|| SharedValue::new(&context::host(host, &prefix)))
                 .clone();
             let special = special.get(&place.value).copied();
-            let common = commons.entry((prefix, special)).or_insert_with_key(|(prefix, _)| {
+            let common = commons.entry((prefix, host.processor, special)).or_insert_with_key(|(prefix, ..)| {
                 number += 1;
-                RoleCommon::of(declaration, number, role, module, &place.value, prefix, mistakes).map(Rc::new)
+                RoleCommon::of(declaration, number, role, module, host, prefix, mistakes).map(Rc::new)
             });
             let Some(common) = common.clone() else { continue };
             let draft = InstanceDraft {
@@ -140,42 +140,24 @@ impl RoleCommon {
         number: usize,
         role: &Role,
         module: &Module,
-        host: &HostName,
+        host: &HostSpec,
         prefix: &str,
         mistakes: &mut Diagnostics,
     ) -> Option<Self> {
-        let Declaration { cluster, modules, lock } = declaration;
-        let mut used = |module: &Module| match software::used(cluster, Some(role), module, prefix, lock) {
-            Ok(used) => Some(used),
-            Err(diag) => {
-                mistakes.push(*diag);
-                None
-            }
-        };
-        let own = used(module);
-        let mut required = BTreeMap::new();
-        for name in module.requires.iter().map(|need| &need.module.value) {
-            if let Some(used) = modules.get(name).and_then(|module| used(module)) {
-                required.insert(name.clone(), used);
-            }
-        }
-        if required.len() < module.requires.len() {
-            return None;
-        }
-        let own = own?;
+        let used =
+            SoftwareUse { declaration, role: Some(role), prefix, processor: host.processor }.of(module, mistakes)?;
+        let host = &host.name.value;
         let params = params_of(role, Some(host), module);
-        let ports = ports_of(module, &params, Some(&own.version));
+        let ports = ports_of(module, &params, Some(&used.own.version));
         let params = with_nodes_of_ports(module, params, &ports);
-        let used = [&own].into_iter().chain(required.values()).filter_map(|used| used.software.as_ref());
         Some(Self {
             number,
             params_for_others: context::params_for_others(&params),
             ports: Arc::new(ports.into_iter().collect()),
             params: Arc::new(params),
             folders: Folders::of(prefix, &role.id).on_disks(&role.folders_on(host)),
-            software: used.map(|software| software.folder.clone()).collect(),
-            own,
-            required,
+            software: used.all().map(|software| software.folder.clone()).collect(),
+            used,
             memos: RefCell::default(),
         })
     }
@@ -186,13 +168,11 @@ impl RoleCommon {
     }
 
     fn new_context(&self, cluster: &Cluster) -> Context {
-        let mut names = Map::new();
+        let mut names = self.used.names.clone();
         let folders = &self.folders;
         names.insert("cluster".into(), json!({"name": cluster.name.as_str()}));
-        names.insert("version".into(), self.own.version.as_str().into());
-        names.insert("software".into(), self.own.home.as_str().into());
         let plugin = |(name, version): (&String, &Version)| json!({"name": name, "version": version.as_str()});
-        names.insert("plugins".into(), self.own.plugins.iter().map(plugin).collect());
+        names.insert("plugins".into(), self.used.own.plugins.iter().map(plugin).collect());
         names.insert("conf".into(), folders.current().into());
         names.insert(
             "dirs".into(),
@@ -201,10 +181,6 @@ impl RoleCommon {
                 "tmp": folders.tmp, "conf": folders.conf,
             }),
         );
-        for (module, used) in &self.required {
-            let about = json!({"home": used.home, "version": used.version.as_str()});
-            names.insert(context::snake(module.as_str()), about);
-        }
         names.extend(template_params(&self.params));
         Context::new(&names.into())
     }

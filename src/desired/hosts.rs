@@ -2,6 +2,7 @@
 
 use super::boot::BootOrder;
 use super::draft::{self, Declaration, InstanceDraft};
+use super::software::ModuleSoftware;
 use super::supervisor::Supervisors;
 use super::{DesiredHost, Software, systemd};
 use crate::diag::Diagnostics;
@@ -26,9 +27,7 @@ pub(super) fn all(
     let cluster = declaration.cluster;
     let mut software: BTreeMap<&HostName, BTreeMap<String, Arc<Software>>> = BTreeMap::new();
     for draft in drafts.values() {
-        let common = &draft.common;
-        let used = [&common.own].into_iter().chain(common.required.values()).filter_map(|used| used.software.as_ref());
-        let folders = used.map(|software| (software.folder.clone(), Arc::clone(software)));
+        let folders = draft.common.used.all().map(|software| (software.folder.clone(), Arc::clone(software)));
         software.entry(&draft.id.host).or_default().extend(folders);
     }
     let busy: BTreeSet<&HostName> = software.keys().copied().collect();
@@ -41,7 +40,7 @@ pub(super) fn all(
     for (name, mut software) in software {
         let Some(host) = cluster.hosts.get(name) else { continue };
         let Some((supervisor, used)) = supervisors.of(host, mistakes) else { continue };
-        let used = used.iter().filter_map(|used| used.software.as_ref());
+        let used = used.into_iter().flat_map(ModuleSoftware::all);
         software.extend(used.map(|software| (software.folder.clone(), Arc::clone(software))));
         let mut desired = DesiredHost {
             name: name.clone(),
@@ -50,6 +49,7 @@ pub(super) fn all(
             ssh: host.ssh.clone().or(&cluster.ssh),
             prefix: draft::prefix(cluster, host),
             user: cluster.user.clone(),
+            processor: host.processor,
             software,
             supervisor,
             units: systemd::units(cluster, name),

@@ -17,6 +17,7 @@ mod free;
 mod generations;
 mod host_requirements;
 mod hosts;
+mod incomplete;
 mod job;
 mod jobs;
 mod json_line;
@@ -48,16 +49,18 @@ pub use disks::{DiskPart, Disks};
 pub use expand::{expand, without_refusals};
 pub use file::{DesiredFile, FilePlace, FileSettings};
 pub use host_requirements::HostRequirement;
+pub use incomplete::IncompleteSoftware;
 pub use job::{DesiredJob, JobDeletion};
 pub use launch::{LAUNCHER, definition};
 pub use overrides::{FileValues, value_text};
 pub use phase_rendering::{PhaseRenderer, UpgradePhase, phase_of_file};
 pub use refusals::{Logins, ModuleObjection, Objections};
+pub use software::Software;
 pub use supervisor::SupervisordPaths;
 
 use crate::expr::Context;
 use crate::model::{
-    Bundle, Digest, FileConflicts, HostName, InstanceId, Module, ModuleName, Name, Rollout, RunAs, Secret, ServiceName,
+    Digest, FileConflicts, HostName, InstanceId, Module, Name, Processor, Rollout, RunAs, Secret, ServiceName,
     SshOptions, SupervisorKind, TransportKind, Value, Version,
 };
 use indexmap::IndexMap;
@@ -156,6 +159,8 @@ pub struct DesiredHost {
     pub prefix: String,
     /// The user that services run as, if we are root on the host.
     pub user: Option<String>,
+    /// The declared processor, which its software is for.
+    pub processor: Processor,
     /// Software by folder name.
     pub software: BTreeMap<String, Arc<Software>>,
     /// The supervisor of its processes.
@@ -253,19 +258,6 @@ impl DesiredHost {
     pub fn unit_of(&self, role: &str) -> String {
         format!("{}:{role}.service", self.units)
     }
-}
-
-/// Assembled software: an immutable folder below `{prefix}/software`.
-#[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
-pub struct Software {
-    /// The folder's name, `NAME-VERSION-HASH12`. The hash covers all parts.
-    pub folder: String,
-    /// The module it belongs to.
-    pub module: ModuleName,
-    /// Its version.
-    pub version: Version,
-    /// Its bundles, in order. Empty if the software is already on the host (`system`).
-    pub parts: Vec<Bundle>,
 }
 
 /// All instances that form one cluster of one module.

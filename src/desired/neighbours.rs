@@ -147,7 +147,7 @@ fn entry(draft: &InstanceDraft<'_>, exports: SharedValue) -> SharedValue {
     let own = json!({
         "name": draft.id.to_string(), "host": draft.id.host.as_str(), "address": draft.host.address.as_str(),
         "ordinal": draft.ordinal, "role": draft.id.role.as_str(), "label": draft.role.label, "tier": draft.tier,
-        "version": draft.common.own.version.as_str(), "votes": draft.votes,
+        "version": draft.common.used.own.version.as_str(), "votes": draft.votes,
         "service_name": draft.role.service.as_str(),
     });
     SharedValue::merged([exports, draft.common.params_for_others.clone(), SharedValue::new(&own)])
@@ -167,7 +167,7 @@ fn exporter(cluster: &Cluster, draft: &InstanceDraft<'_>) -> Option<Exporter> {
         host: draft.id.host.to_string(),
         address: draft.host.address.value.clone(),
         ordinal: draft.ordinal,
-        version: Some(draft.common.own.version.clone()),
+        version: Some(draft.common.used.own.version.clone()),
     })
 }
 

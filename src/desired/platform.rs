@@ -198,7 +198,7 @@ impl RenderLayer {
             id: draft.id.clone(),
             service: draft.role.service.clone(),
             module: Arc::clone(draft.module),
-            version: draft.common.own.version.clone(),
+            version: draft.common.used.own.version.clone(),
             ordinal: draft.ordinal.unwrap_or(0),
             tier: draft.tier.clone(),
             votes: draft.votes,

@@ -88,7 +88,7 @@ impl FreeConfigs {
 
     /// The names that the rules have beside those of the instance.
     pub(super) fn names(&self, draft: &InstanceDraft<'_>) -> Context {
-        let source = SharedValue::new(&draft.common.own.source.as_str().into());
+        let source = SharedValue::new(&draft.common.used.own.source.as_str().into());
         let names = [
             ("locked_source", Some(&source)),
             ("config", self.of_roles.get(&draft.common.number)),

@@ -1,71 +1,176 @@
 //! The software of an instance. The name of a software folder has a hash of its content.
 
-use super::Software;
-use crate::diag::{Code, Diag, Span};
-use crate::lock::{Lock, LockKey};
-use crate::model::{Cluster, Digest, Module, Role, Version};
+use super::draft::Declaration;
+use super::{IncompleteSoftware, context};
+use crate::config::version_of;
+use crate::diag::{Code, Diag, Diagnostics, Span, Spanned};
+use crate::lock::{LockKey, Locked};
+use crate::model::{Bundle, Contents, Digest, Module, ModuleName, Processor, Requirement, Role, Version};
 use indexmap::IndexMap;
+use serde_json::{Map, Value as Json, json};
+use std::collections::BTreeMap;
 use std::sync::Arc;
+
+/// Assembled software: an immutable folder below `{prefix}/software`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Software {
+    /// The folder's name, `NAME-VERSION-HASH12`. The hash covers all parts.
+    pub folder: String,
+    /// The module it belongs to.
+    pub module: ModuleName,
+    /// Its version.
+    pub version: Version,
+    /// Its bundles, in order. Empty if the software is already on the host (`system`).
+    pub parts: Vec<Bundle>,
+    /// What its own bundle holds; `None` if the lock does not say.
+    pub contents: Option<Contents>,
+    /// What it lacks of its vendor's release.
+    pub incomplete: Option<IncompleteSoftware>,
+}
 
 /// A module's software on a host.
 #[derive(Debug, Clone)]
 pub(super) struct Used {
-    /// `None` for a module without an artifact.
+    /// `None` for a module without an artifact, and for software that lies inside other software.
     pub(super) software: Option<Arc<Software>>,
     /// Its version.
     pub(super) version: Version,
     /// Absolute path of its folder, or its program if it is already on the host.
     pub(super) home: String,
-    /// Its source in `cluster.lock`; empty for a module without an artifact.
+    /// Its source in `cluster.lock`; empty without software of its own.
     pub(super) source: String,
     /// Its plugins.
     pub(super) plugins: IndexMap<String, Version>,
 }
 
-/// The software of a module for a role; the supervisor may have no role.
-pub(super) fn used(
-    cluster: &Cluster,
-    role: Option<&Role>,
-    module: &Module,
-    prefix: &str,
-    lock: &Lock,
-) -> Result<Used, Box<Diag>> {
-    let name = &module.name.value;
-    let spec = cluster.versions.get(name);
-    let own = role.and_then(|role| role.versions.get(name));
-    let version = match (own.or(spec.map(|spec| &spec.version)), Version::parse("0")) {
-        (Some(version), _) => version.clone(),
-        (None, Ok(none)) if module.artifact.is_none() => crate::diag::Spanned::new(none, module.name.span),
-        _ => {
-            let place = role.map_or(cluster.supervisor.span, |role| role.module.span);
-            let diag = Diag::at(Code::Missing, place, format!("`{name}` has no version")).label("needs it");
-            return Err(Box::new(diag.help(format!("add a line to `versions`: {name} \"…\""))));
-        }
-    };
-    if module.artifact.is_none() {
-        let (home, source) = (String::new(), String::new());
-        return Ok(Used { software: None, version: version.value, home, source, plugins: IndexMap::new() });
+impl Used {
+    fn without_software(version: Version, home: String) -> Self {
+        Self { software: None, version, home, source: String::new(), plugins: IndexMap::new() }
     }
-    let plugins: IndexMap<String, Version> = spec
-        .into_iter()
-        .flat_map(|spec| &spec.plugins)
-        .map(|(name, version)| (name.clone(), version.value.clone()))
-        .collect();
-    let place = |key: &LockKey| match &key.plugin {
-        Some(plugin) => spec.and_then(|spec| spec.plugins.get(plugin)).map_or(version.span, |version| version.span),
-        None => version.span,
-    };
-    let parts = lock.parts(name, &version.value, &plugins).map_err(|key| Box::new(not_locked(&key, place(&key))))?;
-    let system = lock.system(name, &version.value);
-    let digests = parts.iter().flat_map(|part| [part.bundle.to_string(), part.into.clone()]);
-    let content: Vec<String> = digests.chain(system.map(str::to_owned)).collect();
-    let hash = Digest::of_parts(content.iter().map(String::as_bytes));
-    let folder = format!("{name}-{}-{}", version.value, hash.short());
-    let home = system.map_or_else(|| format!("{prefix}/software/{folder}"), str::to_owned);
-    let key = LockKey { module: name.clone(), plugin: None, version: version.value.clone() };
-    let source = lock.artifacts.get(&key).map(|locked| locked.source.clone()).unwrap_or_default();
-    let software = Software { folder, module: name.clone(), version: version.value.clone(), parts };
-    Ok(Used { software: Some(Arc::new(software)), version: version.value, home, source, plugins })
+
+    /// The parts that the software is known to have, or known to lack.
+    fn parts(&self, is_there: bool) -> Vec<&str> {
+        let contents = self.software.iter().filter_map(|software| software.contents.as_ref());
+        let parts = contents.flat_map(|contents| &contents.parts);
+        parts.filter(|(_, found)| **found == is_there).map(|(path, _)| path.as_str()).collect()
+    }
+}
+
+/// A module's own software and that of the modules that it requires.
+#[derive(Debug, Clone)]
+pub(super) struct ModuleSoftware {
+    pub(super) own: Used,
+    pub(super) required: BTreeMap<ModuleName, Used>,
+    /// The names in templates that describe it.
+    pub(super) names: Map<String, Json>,
+}
+
+impl ModuleSoftware {
+    /// The folders that it needs on a host, its own first.
+    pub(super) fn all(&self) -> impl Iterator<Item = &Arc<Software>> {
+        [&self.own].into_iter().chain(self.required.values()).filter_map(|used| used.software.as_ref())
+    }
+}
+
+/// Where software is used.
+#[derive(Clone, Copy)]
+pub(super) struct SoftwareUse<'a> {
+    pub(super) declaration: Declaration<'a>,
+    /// The supervisor may have no role.
+    pub(super) role: Option<&'a Role>,
+    pub(super) prefix: &'a str,
+    pub(super) processor: Processor,
+}
+
+impl SoftwareUse<'_> {
+    /// All software of a module; `None` after a mistake.
+    pub(super) fn of(self, module: &Module, mistakes: &mut Diagnostics) -> Option<ModuleSoftware> {
+        let mut used = |module: &Module| self.used(module).map_err(|diag| mistakes.push(*diag)).ok();
+        let own = used(module);
+        let mut required = BTreeMap::new();
+        let mut names = Map::new();
+        for need in &module.requires {
+            let bundled = own.as_ref().and_then(|own| self.bundled(need, own));
+            let is_bundled = bundled.is_some();
+            let name = &need.module.value;
+            let Some(other) = bundled.or_else(|| used(self.declaration.modules.get(name)?)) else { continue };
+            let mut about = json!({"home": other.home, "version": other.version.as_str()});
+            if need.bundled.is_some() {
+                about["bundled"] = is_bundled.into();
+            }
+            names.insert(context::snake(name.as_str()), about);
+            required.insert(name.clone(), other);
+        }
+        let own = own.filter(|_| required.len() == module.requires.len())?;
+        names.insert("version".into(), own.version.as_str().into());
+        names.insert("software".into(), own.home.as_str().into());
+        if module.has_parts() {
+            names.insert("contains".into(), own.parts(true).into());
+            names.insert("lacks".into(), own.parts(false).into());
+        }
+        Some(ModuleSoftware { own, required, names })
+    }
+
+    /// The required software inside the module's own, if that has it and the file declares no other.
+    fn bundled(self, need: &Requirement, own: &Used) -> Option<Used> {
+        let (cluster, role) = (self.declaration.cluster, self.role?);
+        let path = need.bundled_for(cluster, role).filter(|path| own.parts(true).contains(path))?;
+        let version = version_of(cluster, role, &need.module.value)?.clone();
+        Some(Used::without_software(version, format!("{}/{path}", own.home)))
+    }
+
+    fn used(self, module: &Module) -> Result<Used, Box<Diag>> {
+        let Declaration { cluster, lock, .. } = self.declaration;
+        let name = &module.name.value;
+        let version = self.version(module)?;
+        if module.artifact.is_none() {
+            return Ok(Used::without_software(version.value, String::new()));
+        }
+        let declared_plugins = cluster.versions.get(name).into_iter().flat_map(|spec| &spec.plugins);
+        let declared_plugins: BTreeMap<&String, &Spanned<Version>> = declared_plugins.collect();
+        let entry = |plugin: Option<&String>, version: &Spanned<Version>| -> Result<&Locked, Box<Diag>> {
+            let key = LockKey::new(name.clone(), plugin.cloned(), version.value.clone()).on(self.processor);
+            lock.entry(&key).ok_or_else(|| Box::new(not_locked(&key, version.span)))
+        };
+        let locked = entry(None, &version)?;
+        let mut parts: Vec<Bundle> = locked.bundle.iter().cloned().collect();
+        for (plugin, version) in declared_plugins {
+            parts.extend(entry(Some(plugin), version)?.bundle.clone());
+        }
+
+        let digests = parts.iter().flat_map(|part| [part.bundle.to_string(), part.into.clone()]);
+        let content: Vec<String> = digests.chain(locked.system.clone()).collect();
+        let hash = Digest::of_parts(content.iter().map(String::as_bytes));
+        let version = version.value;
+        let folder = format!("{name}-{version}-{}", hash.short());
+        let home = locked.system.clone().unwrap_or_else(|| format!("{}/software/{folder}", self.prefix));
+        let software = Software {
+            folder,
+            module: name.clone(),
+            version: version.clone(),
+            parts,
+            contents: locked.contents.clone(),
+            incomplete: IncompleteSoftware::of(module, &version, locked),
+        };
+        let plugins = cluster.versions.get(name).into_iter().flat_map(|spec| &spec.plugins);
+        let plugins = plugins.map(|(name, version)| (name.clone(), version.value.clone())).collect();
+        Ok(Used { software: Some(Arc::new(software)), version, home, source: locked.source.clone(), plugins })
+    }
+
+    /// The version of a module's software; 0 for a module that has no software and no version.
+    fn version(self, module: &Module) -> Result<Spanned<Version>, Box<Diag>> {
+        let (cluster, name) = (self.declaration.cluster, &module.name.value);
+        let own = self.role.and_then(|role| role.versions.get(name));
+        match (own.or(cluster.versions.get(name).map(|spec| &spec.version)), Version::parse("0")) {
+            (Some(version), _) => Ok(version.clone()),
+            (None, Ok(none)) if module.artifact.is_none() => Ok(Spanned::new(none, module.name.span)),
+            _ => {
+                let place = self.role.map_or(cluster.supervisor.span, |role| role.module.span);
+                let diag = Diag::at(Code::Missing, place, format!("`{name}` has no version")).label("needs it");
+                Err(Box::new(diag.help(format!("add a line to `versions`: {name} \"…\""))))
+            }
+        }
+    }
 }
 
 fn not_locked(key: &LockKey, span: Span) -> Diag {
@@ -73,7 +178,8 @@ fn not_locked(key: &LockKey, span: Span) -> Diag {
         Some(plugin) => format!("the plugin `{plugin}` {} of `{}`", key.version, key.module),
         None => format!("`{}` {}", key.module, key.version),
     };
-    Diag::at(Code::NotLocked, span, format!("{what} is not in `cluster.lock`"))
+    let processor = if key.processor.is_default() { String::new() } else { format!(" for {}", key.processor) };
+    Diag::at(Code::NotLocked, span, format!("{what}{processor} is not in `cluster.lock`"))
         .label("not locked")
         .help("run `esplan lock`, which fetches it and records its digest")
 }

@@ -3,18 +3,18 @@
 
 use super::draft::{Declaration, prefix, remembered};
 use super::render::{EscapedFile, Renderer};
-use super::software::{self, Used};
+use super::software::{ModuleSoftware, SoftwareUse};
 use super::{HostRequirement, Supervisor, Supervisord, context, host_requirements, paths};
 use crate::config::{params_of, template_params};
 use crate::diag::{Code, Diag, Diagnostics, Span};
 use crate::expr::{Context, Memo, SharedValue, Watched};
 
 use crate::model::{
-    Cluster, FileContent, FileSpec, HostName, HostSpec, Module, ModuleName, Name, Process, Role, RoleId, ServiceName,
-    SupervisorKind, Value, Version,
+    Cluster, FileContent, FileSpec, HostName, HostSpec, Module, ModuleName, Name, Process, Processor, Role, RoleId,
+    ServiceName, SupervisorKind, Value, Version,
 };
 use indexmap::IndexMap;
-use serde_json::{Map, json};
+use serde_json::json;
 use std::collections::BTreeMap;
 
 /// Absolute paths of supervisord's files.
@@ -33,16 +33,15 @@ pub(super) struct Supervisors<'a> {
     declaration: Declaration<'a>,
     /// Roles of the supervisor's module, by host.
     roles: BTreeMap<&'a HostName, &'a Role>,
-    /// By prefix, and by host if the host has a role of the supervisor's module.
-    commons: BTreeMap<(String, Option<&'a HostName>), Option<SupervisorCommon<'a>>>,
+    /// By prefix and processor, and by host if the host has a role of the supervisor's module.
+    commons: BTreeMap<(String, Processor, Option<&'a HostName>), Option<SupervisorCommon<'a>>>,
 }
 
 /// The common part of the supervisors of several hosts.
 struct SupervisorCommon<'a> {
     module: &'a Module,
     context: Context,
-    /// Its own software first.
-    used: Vec<Used>,
+    used: ModuleSoftware,
     version: Version,
     process: Memo<SupervisorProcess>,
     config: Memo<String>,
@@ -74,7 +73,11 @@ impl<'a> Supervisors<'a> {
     }
 
     /// The supervisor of a host, with its software and that of its required modules.
-    pub(super) fn of(&mut self, host: &'a HostSpec, mistakes: &mut Diagnostics) -> Option<(Supervisor, &[Used])> {
+    pub(super) fn of(
+        &mut self,
+        host: &'a HostSpec,
+        mistakes: &mut Diagnostics,
+    ) -> Option<(Supervisor, Option<&ModuleSoftware>)> {
         let Declaration { cluster, modules, .. } = self.declaration;
         let name = ModuleName::new(cluster.supervisor.as_str()).ok();
         let Some(module) = name.as_ref().and_then(|name| modules.get(name)) else {
@@ -84,11 +87,11 @@ impl<'a> Supervisors<'a> {
             return None;
         };
         if SupervisorKind::of_module(module.name.as_str()) == SupervisorKind::Systemd {
-            return Some((Supervisor::Systemd, &[]));
+            return Some((Supervisor::Systemd, None));
         }
         let prefix = prefix(cluster, host);
         let role = self.roles.get(&host.name.value).copied();
-        let key = (prefix.clone(), role.map(|_| &host.name.value));
+        let key = (prefix.clone(), host.processor, role.map(|_| &host.name.value));
         let declaration = self.declaration;
         let common = self
             .commons
@@ -96,7 +99,7 @@ impl<'a> Supervisors<'a> {
             .or_insert_with(|| SupervisorCommon::of(declaration, module, role, host, &prefix, mistakes));
         let common = common.as_mut()?;
         let supervisor = common.supervisor(cluster, host, &prefix, mistakes)?;
-        Some((Supervisor::Supervisord(supervisor), &common.used))
+        Some((Supervisor::Supervisord(supervisor), Some(&common.used)))
     }
 }
 
@@ -109,35 +112,20 @@ impl<'a> SupervisorCommon<'a> {
         prefix: &str,
         mistakes: &mut Diagnostics,
     ) -> Option<Self> {
-        let Declaration { cluster, modules, lock } = declaration;
-        let mut used = |module: &Module| {
-            software::used(cluster, role, module, prefix, lock).map_err(|diag| mistakes.push(*diag)).ok()
-        };
-        let own = used(module);
-        let required: Option<Vec<(ModuleName, Used)>> = module
-            .requires
-            .iter()
-            .map(|need| Some((need.module.value.clone(), used(modules.get(&need.module.value)?)?)))
-            .collect();
-        let (own, required) = (own?, required?);
+        let cluster = declaration.cluster;
+        let used = SoftwareUse { declaration, role, prefix, processor: host.processor }.of(module, mistakes)?;
         let conf = format!("{prefix}/conf/{}", module.name.value);
-        let mut context = Map::new();
+        let mut context = used.names.clone();
         context.insert("cluster".into(), json!({"name": cluster.name.as_str()}));
-        context.insert("version".into(), own.version.as_str().into());
-        context.insert("software".into(), own.home.as_str().into());
         context.insert("conf".into(), conf.as_str().into());
         let (log, run) = (format!("{prefix}/log"), format!("{prefix}/run"));
         context.insert("dirs".into(), json!({"data": run, "log": log, "run": run, "tmp": run, "conf": conf}));
-        for (module, used) in &required {
-            let about = json!({"home": used.home, "version": used.version.as_str()});
-            context.insert(context::snake(module.as_str()), about);
-        }
         context.extend(template_params(&params(role, host, module)));
         Some(Self {
             module,
             context: Context::new(&context.into()),
-            version: own.version.clone(),
-            used: [own].into_iter().chain(required.into_iter().map(|(_, used)| used)).collect(),
+            version: used.own.version.clone(),
+            used,
             process: Memo::default(),
             config: Memo::default(),
         })

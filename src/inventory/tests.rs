@@ -15,6 +15,7 @@ fn host() -> DesiredHost {
         ssh: crate::model::SshOptions::default(),
         prefix: "/p".to_owned(),
         user: None,
+        processor: crate::model::Processor::default(),
         software: BTreeMap::new(),
         supervisor: Supervisor::Supervisord(Supervisord {
             command: Vec::new(),

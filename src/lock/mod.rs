@@ -7,9 +7,7 @@ mod tests;
 mod write;
 
 use crate::diag::{Diagnostics, SourceId};
-use crate::model::Bundle;
-use crate::model::{Digest, ModuleName, Version};
-use indexmap::IndexMap;
+use crate::model::{Bundle, Contents, Digest, ModuleName, Processor, Version};
 pub use made_up::made_up_lock;
 use std::collections::BTreeMap;
 use std::fmt;
@@ -30,6 +28,21 @@ pub struct LockKey {
     pub plugin: Option<String>,
     /// The version, as the operator wrote it.
     pub version: Version,
+    /// The processor. Software whose sources are the same for all processors has the default one.
+    pub processor: Processor,
+}
+
+impl LockKey {
+    /// The key for the default processor.
+    pub fn new(module: ModuleName, plugin: Option<String>, version: Version) -> Self {
+        Self { module, plugin, version, processor: Processor::default() }
+    }
+
+    /// The key of the same software for a processor.
+    #[must_use]
+    pub fn on(self, processor: Processor) -> Self {
+        Self { processor, ..self }
+    }
 }
 
 impl fmt::Display for LockKey {
@@ -37,12 +50,13 @@ impl fmt::Display for LockKey {
         match &self.plugin {
             None => write!(f, "{} {}", self.module, self.version),
             Some(plugin) => write!(f, "{} plugin {plugin} {}", self.module, self.version),
-        }
+        }?;
+        if self.processor.is_default() { Ok(()) } else { write!(f, " for {}", self.processor) }
     }
 }
 
 /// One locked artifact.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, Default, PartialEq)]
 pub struct Locked {
     /// Its source (`maven GROUP:NAME:VERSION`).
     pub source: String,
@@ -52,6 +66,17 @@ pub struct Locked {
     pub bundle: Option<Bundle>,
     /// The program whose presence on the host is required, for software that is already there.
     pub system: Option<String>,
+    /// What the software is, if its vendor did not release it so.
+    pub unofficial: Option<String>,
+    /// What the bundle holds. `None` for plugins, and in format 1.
+    pub contents: Option<Contents>,
+}
+
+impl Locked {
+    /// Whether the software has a part; `None` if the lock does not say.
+    pub fn has_part(&self, path: &str) -> Option<bool> {
+        self.contents.as_ref()?.parts.get(path).copied()
+    }
 }
 
 /// One fetched file.
@@ -76,35 +101,8 @@ impl Lock {
         write::lock(self)
     }
 
-    /// The bundles of a module's software: its own, then those of its plugins by name. Empty for software that is
-    /// already on the host.
-    ///
-    /// # Errors
-    /// The first artifact that is not locked.
-    pub fn parts(
-        &self,
-        module: &ModuleName,
-        version: &Version,
-        plugins: &IndexMap<String, Version>,
-    ) -> Result<Vec<Bundle>, LockKey> {
-        let mut wanted = vec![(None, version)];
-        let mut sorted: Vec<_> = plugins.iter().map(|(name, version)| (Some(name.clone()), version)).collect();
-        sorted.sort_by(|a, b| a.0.cmp(&b.0));
-        wanted.append(&mut sorted);
-        let mut parts = Vec::new();
-        for (plugin, version) in wanted {
-            let key = LockKey { module: module.clone(), plugin, version: version.clone() };
-            match self.artifacts.get(&key) {
-                Some(locked) => parts.extend(locked.bundle.clone()),
-                None => return Err(key),
-            }
-        }
-        Ok(parts)
-    }
-
-    /// The program of software that is already on the host.
-    pub fn system(&self, module: &ModuleName, version: &Version) -> Option<&str> {
-        let key = LockKey { module: module.clone(), plugin: None, version: version.clone() };
-        self.artifacts.get(&key)?.system.as_deref()
+    /// The entry that hosts with the key's processor use: their own, or else that of the default processor.
+    pub fn entry(&self, key: &LockKey) -> Option<&Locked> {
+        self.artifacts.get(key).or_else(|| self.artifacts.get(&key.clone().on(Processor::default())))
     }
 }

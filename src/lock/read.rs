@@ -2,8 +2,7 @@
 
 use super::{Lock, LockKey, Locked, LockedFile};
 use crate::diag::{Code, Diag, Diagnostics, SourceId, Span};
-use crate::model::Bundle;
-use crate::model::{Digest, ModuleName, Version};
+use crate::model::{Bundle, Contents, Digest, ModuleName, Processor, Version};
 use crate::syntax;
 use kdl::{KdlDocument, KdlEntry, KdlNode, KdlValue};
 
@@ -62,10 +61,10 @@ impl LockReader {
         let heads: Vec<_> = document.nodes().iter().filter(|node| node.name().value() == "lock").collect();
         let format = heads.first().and_then(|node| node.get("format")).and_then(KdlValue::as_integer);
         match (heads.as_slice(), format) {
-            ([_], Some(1)) => {}
+            ([_], Some(1 | 2)) => {}
             ([node], _) => {
                 let place = self.at(node, "format");
-                self.bad(place, "this program can't read the format of the lock file", "expected format=1");
+                self.bad(place, "this program can't read the format of the lock file", "expected format=1 or format=2");
             }
             ([], _) => self.bad(self.span(0, 0), "the line `lock format=1` is missing", "expected lock format=1"),
             ([_, second, ..], _) => self.bad(self.of(second), "`lock` is given twice", "again here"),
@@ -73,13 +72,18 @@ impl LockReader {
     }
 
     fn artifact(&mut self, node: &KdlNode) -> Option<(LockKey, Locked)> {
-        self.known(node, &["plugin", "version", "source"], 1);
+        self.known(node, &["plugin", "version", "processor", "source"], 1);
         let module = self.argument(node).and_then(|text| self.checked(self.of(node), ModuleName::new(&text)));
         let place = self.at(node, "version");
         let version = self.text(node, "version").and_then(|text| self.checked(place, Version::parse(&text)));
         let plugin = if node.get("plugin").is_some() { Some(self.text(node, "plugin")?) } else { None };
         let source = self.text(node, "source");
+        let processor = match node.get("processor") {
+            Some(_) => self.text(node, "processor").and_then(|name| self.processor(self.at(node, "processor"), &name)),
+            None => Some(Processor::default()),
+        };
         let (mut files, mut bundle, mut system) = (Vec::new(), None, None);
+        let (mut unofficial, mut contents) = (None, None);
         for child in node.children().map_or(&[][..], KdlDocument::nodes) {
             match child.name().value() {
                 "file" => {
@@ -93,15 +97,55 @@ impl LockReader {
                     self.known(child, &[], 1);
                     system = self.argument(child);
                 }
+                "unofficial" if unofficial.is_none() => {
+                    self.known(child, &[], 1);
+                    unofficial = self.argument(child);
+                }
+                "contents" if contents.is_none() => contents = Some(self.contents(child)),
                 other => self.bad(self.of(child), &format!("`{other}` is not allowed here"), "not expected here"),
             }
         }
-        let key = LockKey { module: module?, plugin, version: version? };
+        let key = LockKey { module: module?, plugin, version: version?, processor: processor? };
         if bundle.is_some() == system.is_some() {
             let message = format!("{key} needs either a `bundle` or a `system` program");
             self.bad(self.of(node), &message, "expected one of them in its block");
         }
-        Some((key, Locked { source: source?, files, bundle, system }))
+        Some((key, Locked { source: source?, files, bundle, system, unofficial, contents }))
+    }
+
+    fn contents(&mut self, node: &KdlNode) -> Contents {
+        self.known(node, &[], 0);
+        let mut contents = Contents::default();
+        for child in node.children().map_or(&[][..], KdlDocument::nodes) {
+            match child.name().value() {
+                word @ ("has" | "lacks") => {
+                    self.known(child, &[], 1);
+                    contents.parts.extend(self.argument(child).map(|path| (path, word == "has")));
+                }
+                "programs" => contents.programs.extend(self.programs(child)),
+                other => self.bad(self.of(child), &format!("`{other}` is not allowed here"), "not expected here"),
+            }
+        }
+        contents
+    }
+
+    fn programs(&mut self, node: &KdlNode) -> Option<(Processor, Option<Version>)> {
+        self.known(node, &["glibc"], 1);
+        let name = self.argument(node)?;
+        let processor = self.processor(self.of(node), &name)?;
+        if node.get("glibc").is_none() {
+            return Some((processor, None));
+        }
+        let glibc = self.text(node, "glibc")?;
+        Some((processor, Some(self.checked(self.at(node, "glibc"), Version::parse(&glibc))?)))
+    }
+
+    fn processor(&mut self, place: Span, name: &str) -> Option<Processor> {
+        let processor = Processor::named(name);
+        if processor.is_none() {
+            self.bad(place, &format!("`{name}` is not a processor"), "expected x86_64 or aarch64");
+        }
+        processor
     }
 
     fn bundle(&mut self, node: &KdlNode) -> Option<Bundle> {

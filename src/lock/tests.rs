@@ -6,7 +6,7 @@ fn digest(text: &str) -> Digest {
 
 fn key(module: &str, plugin: Option<&str>, version: &str) -> LockKey {
     let module = ModuleName::new(module).expect("name");
-    LockKey { module, plugin: plugin.map(str::to_owned), version: Version::parse(version).expect("version") }
+    LockKey::new(module, plugin.map(str::to_owned), Version::parse(version).expect("version"))
 }
 
 fn locked(name: &str, into: &str) -> Locked {
@@ -16,17 +16,13 @@ fn locked(name: &str, into: &str) -> Locked {
         source: format!("file \"{name}\" \\ größe"),
         files: vec![file("a.jar"), file("b \"quoted\".jar")],
         bundle: Some(bundle),
-        system: None,
+        ..Locked::default()
     }
 }
 
 fn sample() -> Lock {
-    let on_host = Locked {
-        source: "system /usr/bin/x".to_owned(),
-        files: Vec::new(),
-        bundle: None,
-        system: Some("/usr/bin/x".to_owned()),
-    };
+    let on_host =
+        Locked { source: "system /usr/bin/x".to_owned(), system: Some("/usr/bin/x".to_owned()), ..Locked::default() };
     let artifacts = [
         (key("store", None, "2.0.1"), locked("store-2.0.1", "")),
         (key("store", Some("geo"), "2.0.1.0"), locked("geo-2.0.1.0", "plugins/geo")),
@@ -60,20 +56,36 @@ fn a_lock_file_without_artifacts_is_valid() {
 }
 
 #[test]
-fn locked_parts_are_the_software_then_its_plugins_by_name() {
-    let lock = sample();
-    let (store, version) = (ModuleName::new("store").expect("name"), Version::parse("2.0.1").expect("version"));
-    let mut plugins = IndexMap::new();
-    plugins.insert("geo".to_owned(), Version::parse("2.0.1.0").expect("version"));
-    plugins.insert("alt".to_owned(), Version::parse("1").expect("version"));
-    let names = lock.parts(&store, &version, &plugins).map(|parts| parts.into_iter().map(|part| part.name).collect());
-    assert_eq!(names, Ok(vec!["store-2.0.1".to_owned(), "alt-1".to_owned(), "geo-2.0.1.0".to_owned()]));
-    plugins.insert("new".to_owned(), Version::parse("3").expect("version"));
-    assert_eq!(lock.parts(&store, &version, &plugins), Err(key("store", Some("new"), "3")));
-    let runtime = ModuleName::new("runtime").expect("name");
-    let version = Version::parse("11.0.13").expect("version");
-    assert_eq!(lock.parts(&runtime, &version, &IndexMap::new()), Ok(Vec::new()));
-    assert_eq!(lock.system(&runtime, &version), Some("/usr/bin/x"));
+fn format_2_is_written_only_for_what_format_1_cannot_say() {
+    assert!(sample().to_kdl().contains("lock format=1\n"));
+    let contents = Contents {
+        parts: [("jdk".to_owned(), true), ("plugins/geo".to_owned(), false)].into(),
+        programs: [(Processor::X86_64, None), (Processor::Aarch64, Version::parse("2.17").ok())].into(),
+    };
+    let (tool, plain) = (key("tool", None, "1"), locked("tool-1", ""));
+    let additions = [
+        (tool.clone().on(Processor::Aarch64), plain.clone()),
+        (tool.clone(), Locked { unofficial: Some("a build for tests".to_owned()), ..plain.clone() }),
+        (tool.clone(), Locked { contents: Some(Contents::default()), ..plain.clone() }),
+        (tool, Locked { contents: Some(contents), ..plain }),
+    ];
+    for (key, locked) in additions {
+        let mut lock = sample();
+        lock.artifacts.insert(key, locked);
+        let text = lock.to_kdl();
+        assert!(text.contains("lock format=2\n"), "{text}");
+        assert_eq!(Lock::parse(&text, SourceId(0)).0, Some(lock), "{text}");
+    }
+}
+
+#[test]
+fn a_processor_without_an_entry_of_its_own_uses_the_default_one() {
+    let mut lock = sample();
+    let on_arm = key("store", None, "2.0.1").on(Processor::Aarch64);
+    assert_eq!(lock.entry(&on_arm), Some(&locked("store-2.0.1", "")));
+    lock.artifacts.insert(on_arm.clone(), locked("for-arm", ""));
+    assert_eq!(lock.entry(&on_arm), Some(&locked("for-arm", "")));
+    assert_eq!(lock.entry(&key("store", None, "2.0.1")), Some(&locked("store-2.0.1", "")));
 }
 
 #[test]
@@ -101,7 +113,7 @@ fn locked_paths_cannot_leave_their_folder() {
 
 #[test]
 fn other_formats_and_hostile_texts_are_refused() {
-    assert_eq!(messages("lock format=2"), ["this program can't read the format of the lock file"]);
+    assert_eq!(messages("lock format=3"), ["this program can't read the format of the lock file"]);
     assert_eq!(messages("").len(), 1);
     assert!(!messages("lock format=1\nartifact \"a").is_empty());
     assert_eq!(messages(&"a {".repeat(100_000)).len(), 1);

@@ -1,6 +1,7 @@
 //! The text of `cluster.lock`.
 
 use super::{Lock, LockKey, Locked};
+use crate::model::Contents;
 use std::fmt::Write as _;
 
 /// The first line. It explains the file to its readers.
@@ -9,17 +10,28 @@ const HEAD: &str =
 
 pub(super) fn lock(lock: &Lock) -> String {
     let mut text = HEAD.to_owned();
-    text.push_str("lock format=1\n");
+    // Earlier releases read format 1, so a lock keeps it while it says nothing more.
+    let format = if lock.artifacts.iter().all(|(key, locked)| fits_format_1(key, locked)) { 1 } else { 2 };
+    _ = writeln!(text, "lock format={format}");
     for (key, locked) in &lock.artifacts {
         artifact(&mut text, key, locked);
     }
     text
 }
 
+fn fits_format_1(key: &LockKey, locked: &Locked) -> bool {
+    key.processor.is_default() && locked.unofficial.is_none() && locked.contents.is_none()
+}
+
 fn artifact(text: &mut String, key: &LockKey, locked: &Locked) {
     let plugin = key.plugin.as_ref().map(|plugin| format!(" plugin={}", quoted(plugin))).unwrap_or_default();
     let (module, version) = (quoted(key.module.as_str()), quoted(key.version.as_str()));
-    _ = writeln!(text, "artifact {module}{plugin} version={version} source={} {{", quoted(&locked.source));
+    let processor =
+        if key.processor.is_default() { String::new() } else { format!(" processor=\"{}\"", key.processor) };
+    _ = writeln!(text, "artifact {module}{plugin} version={version}{processor} source={} {{", quoted(&locked.source));
+    if let Some(build) = &locked.unofficial {
+        _ = writeln!(text, "    unofficial {}", quoted(build));
+    }
     let mut files: Vec<_> = locked.files.iter().collect();
     files.sort_by(|a, b| a.name.cmp(&b.name));
     for file in files {
@@ -32,7 +44,25 @@ fn artifact(text: &mut String, key: &LockKey, locked: &Locked) {
     if let Some(program) = &locked.system {
         _ = writeln!(text, "    system {}", quoted(program));
     }
+    if let Some(found) = &locked.contents {
+        contents(text, found);
+    }
     text.push_str("}\n");
+}
+
+fn contents(text: &mut String, contents: &Contents) {
+    if *contents == Contents::default() {
+        return text.push_str("    contents\n");
+    }
+    text.push_str("    contents {\n");
+    for (processor, glibc) in &contents.programs {
+        let glibc = glibc.as_ref().map(|version| format!(" glibc={}", quoted(version.as_str()))).unwrap_or_default();
+        _ = writeln!(text, "        programs \"{processor}\"{glibc}");
+    }
+    for (path, is_there) in &contents.parts {
+        _ = writeln!(text, "        {} {}", if *is_there { "has" } else { "lacks" }, quoted(path));
+    }
+    text.push_str("    }\n");
 }
 
 /// A quoted KDL string, without the characters that KDL forbids even in escapes.

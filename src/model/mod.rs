@@ -9,6 +9,6 @@ mod secret;
 
 pub use crate::config::{cases::*, cluster::*, module::*};
 pub use crate::primitives::*;
-pub use bundle::Bundle;
+pub use bundle::{Bundle, Contents};
 pub use quote::sh_quote;
 pub use secret::{Hidden, Secret, slow};

@@ -1,4 +1,4 @@
-//! The named `refuse` and the `warn` of modules. A refusal only blocks a plan that brings the declaration into effect, so
+//! The named `refuse` and the `warn` of modules, and their missing parts. A refusal only blocks a plan that brings the declaration into effect, so
 //! a platform that runs keeps its empty plan.
 
 use super::safety::Safety;
@@ -11,6 +11,9 @@ use std::collections::{BTreeMap, BTreeSet};
 const NAMED: usize = 5;
 
 pub(super) fn judge(input: &PlanInput<'_>, steps: &[Step], safety: &mut Safety) {
+    for software in input.platform.incomplete_software() {
+        safety.warn("incomplete-software", software.to_string());
+    }
     let changed: BTreeSet<&InstanceId> = steps.iter().flat_map(|step| step.kind.instances()).collect();
     let repairs = steps.iter().filter(|step| matches!(step.kind, StepKind::Repair { .. }));
     let repaired: BTreeSet<&ServiceName> = repairs.filter_map(|step| step.kind.service()).collect();

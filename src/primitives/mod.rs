@@ -2,12 +2,14 @@
 
 mod digest;
 mod names;
+mod processor;
 mod share;
 mod value;
 mod version;
 
 pub use digest::{BadDigest, Digest};
 pub use names::{BadName, HostName, InstanceId, ModuleName, Name, RoleId, ServiceName, is_name};
+pub use processor::Processor;
 pub use share::Share;
 pub use value::{SecretRef, Value};
 pub use version::{BadVersion, Version};

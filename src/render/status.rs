@@ -4,7 +4,7 @@ use super::change_line::override_line;
 use super::jobs::{JobList, JobStatus};
 use super::style::{Style, Tone};
 use super::words;
-use crate::desired::{DesiredService, Instance, Platform};
+use crate::desired::{DesiredService, IncompleteSoftware, Instance, Platform};
 use crate::diff::{self, Override};
 use crate::inventory::{HoldKind, InstanceObservation, Inventory, Observation, ProcessObservation, printable};
 use crate::model::InstanceId;
@@ -30,6 +30,9 @@ pub struct Status {
     /// Scheduled jobs that have failed or are late.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub bad_jobs: Vec<JobStatus>,
+    /// Software that is not its vendor's whole release. It does not count for health.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub incomplete_software: Vec<IncompleteSoftware>,
 }
 
 /// The state of a service.
@@ -79,7 +82,9 @@ pub fn status(platform: &Platform, inventory: &Inventory) -> Status {
     let seen = |host| inventory.hosts.get(host).is_some_and(|seen: &Observation<_>| seen.seen().is_some());
     let unobserved = platform.hosts.keys().filter(|host| !seen(host)).count();
     let healthy = unobserved == 0 && services.iter().all(|service| service.healthy);
-    Status { cluster: platform.cluster.to_string(), healthy, unobserved, services, bad_jobs: Vec::new() }
+    let incomplete_software = platform.incomplete_software().into_iter().cloned().collect();
+    let cluster = platform.cluster.to_string();
+    Status { cluster, healthy, unobserved, services, bad_jobs: Vec::new(), incomplete_software }
 }
 
 fn service_status(platform: &Platform, service: &DesiredService, inventory: &Inventory) -> ServiceStatus {
@@ -234,6 +239,9 @@ impl Status {
                 style.paint(Tone::Strong, &job.job),
                 style.paint(Tone::Bad, &job.verdict)
             );
+        }
+        for IncompleteSoftware { message, help } in &self.incomplete_software {
+            _ = writeln!(text, "{}\n  {help}\n", style.paint(Tone::Changed, message));
         }
         let verdict = if self.healthy { "everything is healthy".to_owned() } else { self.not_healthy() };
         let tone = if self.healthy { Tone::Added } else { Tone::Bad };

@@ -77,6 +77,9 @@ pub(super) struct BundleLayout {
     pub(super) into: String,
     /// Files are not unpacked, even if they are archives (jars with their dependencies).
     pub(super) as_it_is: bool,
+    /// Files and folders below `root` that are left out.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) without: Vec<String>,
 }
 
 /// A fetched file.

@@ -14,7 +14,7 @@ fn file_of(bytes: &[u8]) -> File {
 }
 
 fn layout(root: &str, into: &str) -> BundleLayout {
-    BundleLayout { root: root.to_owned(), into: into.to_owned(), as_it_is: false }
+    BundleLayout { root: root.to_owned(), into: into.to_owned(), ..BundleLayout::default() }
 }
 
 fn packed(name: &str, bytes: &[u8], layout: &BundleLayout, limits: BundleLimits) -> Result<Vec<u8>, ArchiveRefusal> {

@@ -101,7 +101,7 @@ fn maven(name: &str, with_dependencies: bool) -> Recipe {
         classifier: None,
     };
     let layout = BundleLayout { into: "lib".to_owned(), as_it_is: with_dependencies, ..BundleLayout::default() };
-    Recipe { kind: RecipeKind::Maven { coordinates: vec![coordinate], with_dependencies }, layout }
+    Recipe { layout, ..recipe(RecipeKind::Maven { coordinates: vec![coordinate], with_dependencies }) }
 }
 
 #[tokio::test]

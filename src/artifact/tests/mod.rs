@@ -6,10 +6,10 @@ mod lock;
 
 use super::bundle::BundleLayout;
 use super::fetch::Fetcher;
-use super::lock::{LockError, LockEvent, resolve};
+use super::lock::{LockError, LockOutcome};
 use super::needed_artifacts::NeededArtifact;
 use super::recipe::{Recipe, RecipeKind};
-use super::{Cache, Clients};
+use super::{Cache, Clients, LockEvent};
 use crate::lock::{Lock, LockKey};
 use crate::model::{ModuleName, Version};
 use std::fs;
@@ -71,7 +71,9 @@ impl Machine {
 
     async fn lock(&self, needs: Vec<NeededArtifact>, existing: Option<&Lock>) -> Result<Lock, LockError> {
         let report = |event| self.events.lock().expect("events").push(event);
-        resolve(&self.fetcher(), needs, existing, &report).await
+        let mut outcome = LockOutcome::default();
+        outcome.add(&self.fetcher(), &needs, existing, &report).await?;
+        outcome.finish()
     }
 
     fn events(&self) -> Vec<LockEvent> {
@@ -86,19 +88,21 @@ impl Machine {
 }
 
 fn key(module: &str, version: &str) -> LockKey {
-    LockKey {
-        module: ModuleName::new(module).expect("a name"),
-        plugin: None,
-        version: Version::parse(version).expect("a version"),
-    }
+    LockKey::new(ModuleName::new(module).expect("a name"), None, Version::parse(version).expect("a version"))
 }
 
 fn need(module: &str, version: &str, recipes: Vec<Recipe>) -> NeededArtifact {
-    NeededArtifact { key: key(module, version), recipes, into: String::new() }
+    NeededArtifact {
+        key: key(module, version),
+        recipes,
+        into: String::new(),
+        parts: Vec::new(),
+        serves_other_processors: false,
+    }
 }
 
 fn recipe(kind: RecipeKind) -> Recipe {
-    Recipe { kind, layout: BundleLayout::default() }
+    Recipe { kind, layout: BundleLayout::default(), processor: crate::model::Processor::default(), unofficial: None }
 }
 
 fn file(name: &str) -> Recipe {

@@ -44,6 +44,9 @@ node! {
             /// As in that file, such as `maven GROUP:NAME:VERSION`.
             locked_source: Option<String> = arg("TEXT", text()).needed().or_none(),
         }
+        /// The parts that the module's software has; it lacks the others. Without the node neither is known.
+        contains: Option<Vec<Spanned<String>>> =
+            child("contains", arg("PATH", text().spanned()).several().about("A `part` of `artifact`.")).optional(),
         /// What the instances answer.
         answers: Vec<CaseAnswer> = answers(),
         /// The declaration is refused. Without the node it must be accepted.

@@ -6,20 +6,23 @@ use super::merge::version_of;
 use super::platform::Cluster;
 use super::role::Role;
 use super::versions::VersionSpec;
-use crate::config::module::Module;
+use crate::config::module::{Module, Requirement};
 use crate::diag::{Span, Spanned};
 use crate::primitives::{ModuleName, Version};
 use indexmap::IndexMap;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// Adds them to the declared versions. Where no tested version fits, the version stays missing.
 pub(super) fn add(cluster: &mut Cluster, modules: &IndexMap<ModuleName, Arc<Module>>) {
     let (mut defaults, mut of_roles) = (Vec::new(), Vec::new());
+    let mut undeclared = BTreeSet::new();
     for (name, module) in modules {
         if cluster.versions.contains_key(name) || !needs_version(module) {
             continue;
         }
         let requiring = requiring(cluster, modules, name);
+        undeclared.extend(requiring.iter().map(|(role, _)| (role.id.clone(), name.clone())));
         let place = match requiring.first() {
             Some((role, _)) => role.module.span,
             None if cluster.supervisor.as_str() == name.as_str() => cluster.supervisor.span,
@@ -34,6 +37,7 @@ pub(super) fn add(cluster: &mut Cluster, modules: &IndexMap<ModuleName, Arc<Modu
             of_roles.extend(version.map(|version| (one.0.id.clone(), name.clone(), version, one.0.module.span)));
         }
     }
+    cluster.undeclared_versions = undeclared;
     for (id, name, version, place) in of_roles {
         if let Some(role) = cluster.roles.iter_mut().find(|role| role.id == id) {
             role.versions.insert(name, Spanned::new(version, place));
@@ -41,6 +45,14 @@ pub(super) fn add(cluster: &mut Cluster, modules: &IndexMap<ModuleName, Arc<Modu
     }
     for (name, version, place) in defaults {
         cluster.versions.insert(name, declared_at(version, place));
+    }
+}
+
+impl Requirement {
+    /// The folder of the requiring software that a role takes it from. A version in the file goes before that.
+    pub fn bundled_for(&self, cluster: &Cluster, role: &Role) -> Option<&str> {
+        let is_undeclared = || cluster.undeclared_versions.contains(&(role.id.clone(), self.module.value.clone()));
+        self.bundled.as_ref().filter(|_| is_undeclared()).map(|path| path.value.as_str())
     }
 }
 

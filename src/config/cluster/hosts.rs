@@ -8,7 +8,7 @@ use crate::config::read::{
     Cx, Part, any_child, child, node, node_name, of, one_of, parts, path, prop, props, span, text,
 };
 use crate::diag::{Code, Diag, Span, Spanned};
-use crate::primitives::HostName;
+use crate::primitives::{HostName, Processor};
 use core::net::IpAddr;
 use indexmap::IndexMap;
 
@@ -26,6 +26,8 @@ node! {
         /// `local`: a sandbox host on this machine, with a loopback address of its own.
         transport: TransportKind =
             prop("transport", one_of(&[("ssh", TransportKind::Ssh), ("local", TransportKind::Local)])).or("ssh"),
+        /// Its processor, which chooses its software.
+        processor: Option<Processor> = prop("processor", one_of(&Processor::NAMES)).optional("that of `cluster`"),
         /// A label for selectors: `on="label:disk=ssd"`.
         labels: IndexMap<String, String> = labels(),
         /// How to connect to this host. The `ssh` of `cluster`, then `~/.ssh/config`, supply the rest.
@@ -77,6 +79,8 @@ pub struct HostSpec {
     pub ssh: SshOptions,
     /// Its own prefix, when it differs from the cluster's.
     pub prefix: Option<String>,
+    /// The processor that its software is for.
+    pub processor: Processor,
     /// Labels for selectors.
     pub labels: IndexMap<String, String>,
     /// The number in its own name (`node7` → 7).
@@ -92,6 +96,14 @@ pub enum TransportKind {
     Local,
 }
 
+/// What hosts take from the node `cluster`.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct HostDefaults<'a> {
+    /// The cluster's name, for the folders of sandbox hosts.
+    pub(super) name: &'a str,
+    pub(super) processor: Processor,
+}
+
 /// The hosts of the file.
 #[derive(Debug, Default)]
 pub(crate) struct Hosts {
@@ -101,8 +113,8 @@ pub(crate) struct Hosts {
 }
 
 impl Hosts {
-    /// Expands the nodes. `cluster` is the cluster's name, for the folders of sandbox hosts.
-    pub(super) fn new(nodes: Vec<Option<HostNode>>, cluster: &str, cx: &Cx) -> Self {
+    /// Expands the nodes.
+    pub(super) fn new(nodes: Vec<Option<HostNode>>, cluster: HostDefaults<'_>, cx: &Cx) -> Self {
         let mut hosts = Self { all: IndexMap::new(), whole: nodes.iter().all(Option::is_some) };
         let (mut addresses, mut folders) = (Addresses::new(), Addresses::new());
         for node in nodes.into_iter().flatten() {
@@ -189,7 +201,7 @@ fn same_address(host: &HostSpec, first: &Spanned<HostName>) -> Diag {
 
 impl HostNode {
     /// Its hosts: one, or a range.
-    fn expanded(&self, cluster: &str, cx: &Cx) -> Option<Vec<HostSpec>> {
+    fn expanded(&self, cluster: HostDefaults<'_>, cx: &Cx) -> Option<Vec<HostSpec>> {
         let Self { name, address, .. } = self;
         if let Some(ssh) = self.ssh.as_ref().filter(|_| self.transport == TransportKind::Local) {
             let diag =
@@ -214,7 +226,14 @@ impl HostNode {
         names.iter().zip(addresses).map(|(name, address)| self.host(name, address, number, cluster, cx)).collect()
     }
 
-    fn host(&self, name: &str, address: String, number: Option<u32>, cluster: &str, cx: &Cx) -> Option<HostSpec> {
+    fn host(
+        &self,
+        name: &str,
+        address: String,
+        number: Option<u32>,
+        cluster: HostDefaults<'_>,
+        cx: &Cx,
+    ) -> Option<HostSpec> {
         let Ok(host) = HostName::new(name) else {
             let message = format!("`{}` can't be a host's name", shown(name));
             return cx.fail(ExpectedValue::name(HostName::WHAT, &self.name).report(self.name.span, message));
@@ -222,13 +241,15 @@ impl HostNode {
         if let Some(expected) = bad_address(&address, self.transport) {
             return cx.fail(expected.report(self.address.span, format!("`address` can't be \"{}\"", shown(&address))));
         }
-        let sandbox = (self.transport == TransportKind::Local).then(|| format!("/var/tmp/es_cluster/{cluster}/{name}"));
+        let sandbox =
+            (self.transport == TransportKind::Local).then(|| format!("/var/tmp/es_cluster/{}/{name}", cluster.name));
         Some(HostSpec {
             name: Spanned::new(host, self.name.span),
             address: Spanned::new(address, self.address.span),
             transport: self.transport,
             ssh: self.ssh.as_ref().map(|ssh| ssh.value.clone()).unwrap_or_default(),
             prefix: self.prefix.as_ref().map(|prefix| prefix.value.clone()).or(sandbox),
+            processor: self.processor.unwrap_or(cluster.processor),
             labels: self.labels.clone(),
             number: number.or_else(|| range::number_in(name)),
         })

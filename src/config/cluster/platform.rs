@@ -8,10 +8,11 @@ use super::secrets::SecretSpec;
 use super::ssh::{SshOptions, login_name};
 use super::supervisor::SupervisorKind;
 use super::versions::VersionSpec;
-use crate::config::read::{Child, Node, Times, arg, child, later, name, node, of, path, prop, text};
+use crate::config::read::{Child, Node, Times, arg, child, later, name, node, of, one_of, path, prop, text};
 use crate::diag::Spanned;
-use crate::primitives::{HostName, ModuleName, Name};
+use crate::primitives::{HostName, ModuleName, Name, Processor, RoleId};
 use indexmap::IndexMap;
+use std::collections::BTreeSet;
 
 node! {
     /// The whole file, includes merged in. The other sections fill the fields that the node `cluster` does not have.
@@ -27,6 +28,10 @@ node! {
         "user" {
             /// Without the node: the user that logs in.
             user: Option<String> = arg("LOGIN", login_name()).needed().or_none(),
+        }
+        /// The processor of the hosts that name none.
+        "processor" {
+            processor: Processor = arg("NAME", one_of(&Processor::NAMES)).without_node("x86_64"),
         }
         /// How to connect to the hosts. `~/.ssh/config` supplies the rest.
         ssh: SshOptions = child("ssh", SshOptions::parts()).or_empty(),
@@ -47,6 +52,8 @@ node! {
         }
         /// Default versions.
         versions: IndexMap<ModuleName, VersionSpec> = later(),
+        /// Roles, each with a required module that the file declares no version of.
+        undeclared_versions: BTreeSet<(RoleId, ModuleName)> = later(),
         /// How changes are rolled out.
         rollout: Rollout = later(),
         /// Hosts by name.

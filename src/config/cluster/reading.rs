@@ -2,7 +2,7 @@
 
 use super::accept::accept_section;
 use super::conflict::FileConflicts;
-use super::hosts::{Hosts, hosts_section};
+use super::hosts::{HostDefaults, Hosts, hosts_section};
 use super::includes::{FileTree, include};
 use super::platform::{Cluster, cluster_section};
 use super::role::Role;
@@ -91,8 +91,11 @@ pub(crate) fn read_cluster(
     let (versions, versions_whole) = versions::by_module(versions_section().read(top, &())?, &names, cx);
     let rollout = rollout_section().read(top, &())?;
     let secrets = secrets_section().read(top, &())?;
-    let cluster_name = head.as_ref().map_or("cluster", |head| head.name.as_str());
-    let mut hosts = Hosts::new(hosts_section().read(top, &())?, cluster_name, cx);
+    let defaults = HostDefaults {
+        name: head.as_ref().map_or("cluster", |head| head.name.as_str()),
+        processor: head.as_ref().map(|head| head.processor).unwrap_or_default(),
+    };
+    let mut hosts = Hosts::new(hosts_section().read(top, &())?, defaults, cx);
     // A misspelt section may declare the names that are missing.
     hosts.whole &= !top.misspells("hosts", &CLUSTER_FILE);
     let all_versions = versions_whole && !top.misspells("versions", &CLUSTER_FILE);

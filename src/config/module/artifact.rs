@@ -5,7 +5,7 @@ use super::names;
 use super::scope::Scope;
 use super::texts::{Expr, Template};
 use crate::config::read::report::duplicate;
-use crate::config::read::{Part, arg, child, flag, kinds_of, map, node, older, parts, prop, span, text};
+use crate::config::read::{Kind, Node, Part, arg, child, flag, kinds_of, map, node, older, parts, prop, span, text};
 use crate::diag::Span;
 use indexmap::IndexMap;
 
@@ -14,9 +14,37 @@ node! {
     #[derive(Debug, Clone)]
     pub struct Artifact in Scope {
         /// `esplan lock` tries them in order.
-        sources: Vec<ArtifactSource> = sources(names::VERSION),
+        sources: Vec<ArtifactSource> = sources(names::SOURCE),
+        /// A file or folder that some sources have. Templates see it in `contains` or in `lacks`.
+        parts: Vec<SoftwarePart> = child("part", SoftwarePart::parts()).unique("the part", "keep one of them").many(),
         /// Place in the module's file.
         span: Span = span(),
+    }
+}
+
+node! {
+    /// A part of the software.
+    #[derive(Debug, Clone)]
+    pub struct SoftwarePart in Scope {
+        /// Its path in the software's folder.
+        path: String = arg("PATH", relative_path()).called("a path").needed(),
+        /// What users miss without it. `lock`, plans and `status` report that.
+        gives: Option<String> = prop("gives", text()).optional("nothing is reported"),
+    }
+}
+
+fn relative_path() -> Kind<String, Scope> {
+    text().restricted("a path below the software's folder", "write it like \"modules/reindex\"", |path| {
+        let is_plain = |c: char| c.is_ascii_alphanumeric() || "._-+".contains(c);
+        path.split('/').all(|step| !matches!(step, "" | "." | "..") && step.chars().all(is_plain))
+    })
+}
+
+/// Adds the names that tell which parts the software has. A module without parts may use them for something else.
+pub(super) fn add_part_names(module: &Node<'_>, scope: &mut Scope) {
+    let has_parts = |artifact: &Node<'_>| artifact.children().iter().any(|node| node.name() == "part");
+    if module.children().iter().any(|node| node.name() == "artifact" && has_parts(node)) {
+        names::PARTS.iter().for_each(|name| scope.add_name((*name).to_owned()));
     }
 }
 
@@ -29,7 +57,7 @@ node! {
         /// What must hold for each plugin.
         accepts: Option<Expr> = accepted_plugins(),
         /// Their templates have `plugin.name` and `plugin.version`.
-        sources: Vec<ArtifactSource> = sources(names::PLUGIN),
+        sources: Vec<ArtifactSource> = sources(names::PLUGIN_SOURCE),
     }
 }
 
@@ -60,8 +88,16 @@ node! {
         root: Option<Template> = prop("root", only_template(known)).optional("the top"),
         /// The folder that it becomes.
         into: Option<Template> = prop("into", only_template(known)).optional("the top"),
-        /// Over `version`: whether the source is tried.
+        /// Over `version` and `processor`: whether the source is tried.
         when: Option<Expr> = prop("when", only_expr(known)).optional("always"),
+        /// What the software is, if its vendor did not release it so: "a build for tests". `lock`, plans and `status` say so.
+        unofficial: Option<String> = prop("unofficial", text()).optional("the vendor's release"),
+        /// Paths below `root` that hosts do not need.
+        without: Vec<String> =
+            child("without", arg("PATH", relative_path()).at_least_one().about("A file or folder.")).many().flatten(),
+        /// The source's own names of processors.
+        processor_map: IndexMap<String, String> =
+            child("processor-map", map("OURS", text()).about("The source's name.")).many().flatten(),
         /// Versions that the source numbers differently.
         version_map: IndexMap<String, String> =
             child("version-map", map("OURS", text()).about("The source's version.")).many().flatten(),
@@ -70,7 +106,7 @@ node! {
     }
 }
 
-/// The kinds of sources. All texts are templates over `version` (and `plugin` for plugins).
+/// The kinds of sources. All texts are templates over `version` and `processor` (and `plugin` for plugins).
 #[derive(Debug, Clone)]
 pub enum SourceKind {
     /// A file in the vendor folder (`--install DIR`) or the controller's `install/`.

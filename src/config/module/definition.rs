@@ -171,6 +171,11 @@ node! {
 }
 
 impl Module {
+    /// Whether its `artifact` names parts of the software.
+    pub fn has_parts(&self) -> bool {
+        self.artifact.as_ref().is_some_and(|artifact| !artifact.parts.is_empty())
+    }
+
     /// The name of one of its rules in refusals and waivers: `MODULE.RULE`.
     pub fn rule(&self, rule: &str) -> Name {
         // Both are valid names, but together they can be too long.

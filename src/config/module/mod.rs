@@ -49,7 +49,7 @@ pub use adopt::{ConfigPlace, DataPlace, Recognition, Unfit, VersionPlace};
 pub use adopt_installation::{
     AdoptionTodo, CertificateSetting, CertificateSettings, JavaOptions, Overriding, PluginPlace,
 };
-pub use artifact::{Artifact, ArtifactSource, Plugins, SourceKind};
+pub use artifact::{Artifact, ArtifactSource, Plugins, SoftwarePart, SourceKind};
 pub use connection::{Auth, Connection, LoginStep, Tls};
 pub use consequences::{ConsequenceKind, ConsequenceQuestion, ConsequenceRule, JobLimit};
 pub use definition::{Module, TierNames};
@@ -67,6 +67,7 @@ pub use import::{
 pub use job::{Job, JobFile};
 pub use keys::{KeyPrecedence, KeyRules, OverruledKey};
 pub use live::LiveSetting;
+pub use names::PARTS;
 pub(crate) use names::PROCESS_USER;
 pub use overrides::{LiveKey, OverrideSource, OverrideSynonym, Overrides, ProtectedValues};
 pub use own_file::{DefaultSetting, FreeEntry, FreeFormat, RefusedKeys, Seeds};

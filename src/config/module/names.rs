@@ -26,6 +26,15 @@ pub(super) const STUCK: &[&str] = &["left", "status", "text", "body", "kv", "ans
 /// Where only the version of the software is known.
 pub(super) const VERSION: &[&str] = &["version"];
 
+/// In the sources of `artifact`.
+pub(super) const SOURCE: &[&str] = &["version", "processor"];
+
+/// In the sources of `plugins`.
+pub(super) const PLUGIN_SOURCE: &[&str] = &["version", "plugin", "processor"];
+
+/// In all texts about an instance, if `artifact` has a `part`.
+pub const PARTS: &[&str] = &["contains", "lacks"];
+
 /// In `plugins`.
 pub(super) const PLUGIN: &[&str] = &["version", "plugin"];
 

@@ -1,5 +1,6 @@
 //! Reads `modules/NAME.kdl` into a [`Module`], and reports every mistake that shows without `cluster.kdl`.
 
+use super::artifact::add_part_names;
 use super::definition::{Module, own_name};
 use super::exports::add_used_names;
 use super::files::FileContent;
@@ -63,6 +64,7 @@ pub(super) fn read_module<'a>(top: &Node<'a>, source: ModuleSource<'a>) -> Optio
     module.templates = checked_templates(&module, source.templates, &scope);
     start_after_used_services(&mut module);
     check_leader(&module, cx);
+    check_bundled(&module, cx);
     if cx.count() == earlier_mistakes {
         scope.check_lets(node.span().source);
     }
@@ -82,6 +84,7 @@ fn scope_of(
     let required: Vec<&str> = requirement().nodes(module).iter().filter_map(Node::first_text).collect();
     let mut scope = Scope::new(module.cx, name, params, &required, modules, templates);
     scope.loose = !has_all_params || required.iter().any(|name| !modules.contains(name));
+    add_part_names(module, &mut scope);
     add_used_names(module, &mut scope);
     scope.add_lets(named_expression().many().read(module, &()).unwrap_or_default());
     scope
@@ -112,6 +115,16 @@ fn start_after_used_services(module: &mut Module) {
         if !module.after.contains(provider) && *provider != module.name {
             module.after.push(provider.clone());
         }
+    }
+}
+
+/// Reports a `bundled` that is no `part`: the lock would not record whether the software has it.
+fn check_bundled(module: &Module, cx: &Cx) {
+    let parts = || module.artifact.iter().flat_map(|artifact| &artifact.parts);
+    let bundled = module.requires.iter().filter_map(|need| need.bundled.as_ref());
+    for path in bundled.filter(|path| parts().all(|part| part.path != path.value)) {
+        let diag = Diag::at(Code::Unresolved, path.span, format!("the software has no part `{path}`"));
+        cx.report(diag.label("not in `artifact`").help(format!("add a line to `artifact`: part \"{path}\"")));
     }
 }
 

@@ -5,7 +5,7 @@ use super::names;
 use super::scope::Scope;
 use super::texts::{Expr, Template};
 use crate::config::read::values::ExpectedValue;
-use crate::config::read::{Child, Kind, Node, arg, child, name, node, parts, prop, span};
+use crate::config::read::{Child, Kind, Node, arg, child, name, node, parts, prop, span, text};
 use crate::diag::{Span, Spanned};
 use crate::primitives::{ModuleName, Name, Version};
 
@@ -15,6 +15,8 @@ node! {
     pub struct Requirement in Scope {
         /// Its name.
         module: Spanned<ModuleName> = arg("MODULE", module_name()).needed(),
+        /// A `part` of this module's software that is the required software. It is used unless `cluster.kdl` declares a version.
+        bundled: Option<Spanned<String>> = prop("bundled", text().spanned()).optional("none"),
         /// The rows of the table; the first match counts. An empty table accepts any version.
         rows: Vec<RequirementRow> = parts! {
             own = RequirementRow::parts().and_then(own_row).or_none(),

@@ -79,7 +79,7 @@ impl TestFiles {
         for (module, spec) in &loaded.cluster.versions {
             let plugins = spec.plugins.iter().map(|(plugin, version)| (Some(plugin.clone()), version));
             for (plugin, version) in [(None, &spec.version)].into_iter().chain(plugins) {
-                let key = LockKey { module: module.clone(), plugin, version: version.value.clone() };
+                let key = LockKey::new(module.clone(), plugin, version.value.clone());
                 let locked = locked(&key);
                 artifacts.insert(key, locked);
             }
@@ -111,7 +111,7 @@ fn locked(key: &LockKey) -> Locked {
     let into = key.plugin.as_ref().map(|plugin| format!("plugins/{plugin}")).unwrap_or_default();
     let name = key.to_string().replace(' ', "-");
     let bundle = Bundle { bundle: Digest::of(name.as_bytes()), name: name.clone(), size: 1, into };
-    Locked { source: format!("file {name}"), files: Vec::new(), bundle: Some(bundle), system: None }
+    Locked { source: format!("file {name}"), bundle: Some(bundle), ..Locked::default() }
 }
 
 /// An instance by its name.

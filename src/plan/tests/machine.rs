@@ -13,6 +13,7 @@ pub(crate) fn desired_host(at: &str) -> DesiredHost {
         transport: TransportKind::Local,
         ssh: crate::model::SshOptions::default(),
         user: None,
+        processor: crate::model::Processor::default(),
         software: BTreeMap::new(),
         supervisor: Supervisor::Supervisord(Supervisord {
             command: vec!["supervise".to_owned()],

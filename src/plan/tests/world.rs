@@ -216,7 +216,14 @@ fn software(spec: &RoleSpec) -> Arc<Software> {
     let bundle = Digest::of(format!("{module} {}", spec.version).as_bytes());
     let folder = format!("{module}-{}-{}", spec.version, bundle.short());
     let part = Bundle { bundle, name: module.to_string(), size: 1024, into: String::new() };
-    Arc::new(Software { folder, module, version: Version::parse(spec.version).expect("version"), parts: vec![part] })
+    Arc::new(Software {
+        folder,
+        module,
+        version: Version::parse(spec.version).expect("version"),
+        parts: vec![part],
+        contents: None,
+        incomplete: None,
+    })
 }
 
 /// What these roles mean.

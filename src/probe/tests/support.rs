@@ -187,6 +187,7 @@ fn host(name: &HostName) -> DesiredHost {
         ssh: crate::model::SshOptions::default(),
         prefix: "/nowhere".to_owned(),
         user: None,
+        processor: crate::model::Processor::default(),
         software: BTreeMap::new(),
         supervisor: Supervisor::Systemd,
         units: String::new(),

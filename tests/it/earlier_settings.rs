@@ -81,8 +81,8 @@ fn declare(folder: &Path, modules: &Texts, module: &str, version: &str, role: &s
     for (module, spec) in &loaded.cluster.versions {
         let (name, version) = (format!("{module}-{}", spec.version.value), spec.version.value.clone());
         let bundle = Bundle { bundle: Digest::of(name.as_bytes()), name: name.clone(), size: 1, into: String::new() };
-        let locked = Locked { source: name, files: vec![], bundle: Some(bundle), system: None };
-        lock.artifacts.insert(LockKey { module: module.clone(), plugin: None, version }, locked);
+        let locked = Locked { source: name, files: vec![], bundle: Some(bundle), ..Locked::default() };
+        lock.artifacts.insert(LockKey::new(module.clone(), None, version), locked);
     }
     let secrets = IndexMap::from([("token".to_owned(), Secret::new("earlier", "token", VALUE))]);
     let (platform, mistakes) = desired::expand(&loaded, &lock, Digest::of(b"lock"), &secrets);

@@ -29,11 +29,11 @@ pub(crate) fn platform_of(texts: &Texts, cluster: &str) -> Platform {
         let versions = loaded.cluster.versions.iter().map(|(module, spec)| (module, &spec.version.value));
         let own = loaded.cluster.roles.iter().flat_map(|role| &role.versions);
         for (module, version) in versions.chain(own.map(|(module, version)| (module, &version.value))) {
-            let key = LockKey { module: module.clone(), plugin: None, version: version.clone() };
+            let key = LockKey::new(module.clone(), None, version.clone());
             let name = format!("{module}-{version}");
             let bundle = Digest::of(name.as_bytes());
             let part = Bundle { bundle, name: name.clone(), size: 40 << 20, into: String::new() };
-            let locked = Locked { source: name, files: vec![], bundle: Some(part), system: None };
+            let locked = Locked { source: name, files: vec![], bundle: Some(part), ..Locked::default() };
             lock.artifacts.insert(key, locked);
         }
         let (platform, more) = desired::expand(&loaded, &lock, Digest::of(b"lock"), &indexmap::IndexMap::new());

@@ -1,9 +1,9 @@
 //! Resolving: order of sources, what is kept, what is refused.
 
 use super::{Machine, archive, file, key, need, pypi, recipe, unpacked};
-use crate::artifact::lock::{LockError, LockEvent};
 use crate::artifact::recipe::RecipeKind;
 use crate::artifact::{ArtifactError, ensure_bundle};
+use crate::artifact::{LockError, LockEvent};
 
 #[tokio::test]
 async fn a_vendor_file_is_locked_and_locking_again_changes_nothing() {

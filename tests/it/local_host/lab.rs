@@ -82,6 +82,7 @@ impl Lab {
             transport: TransportKind::Local,
             ssh: SshOptions::default(),
             user: None,
+            processor: Processor::default(),
             software: BTreeMap::new(),
             supervisor: Supervisor::Supervisord(Supervisord {
                 requirements: Vec::new(),
@@ -175,6 +176,8 @@ impl Lab {
         self.bundles.lock().expect("lock").insert(bundle, file);
         let part = Bundle { bundle, name: "part".to_owned(), size: bytes.len() as u64, into: String::new() };
         let software = Arc::new(Software {
+            contents: None,
+            incomplete: None,
             folder: folder.to_owned(),
             module: ModuleName::new("thing").expect("name"),
             version: Version::parse("1.0").expect("version"),

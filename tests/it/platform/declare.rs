@@ -185,7 +185,14 @@ fn software(module: &str, version: u64) -> Arc<Software> {
     let version = Version::parse(&format!("{version}.0.0")).expect("version");
     let part = Bundle { bundle, name: module.to_owned(), size: 1024, into: String::new() };
     let folder = format!("{module}-{version}-{}", bundle.short());
-    Arc::new(Software { folder, module: ModuleName::new(module).expect("name"), version, parts: vec![part] })
+    Arc::new(Software {
+        contents: None,
+        incomplete: None,
+        folder,
+        module: ModuleName::new(module).expect("name"),
+        version,
+        parts: vec![part],
+    })
 }
 
 fn desired_host(name: HostName, spec: &Spec) -> DesiredHost {
@@ -197,6 +204,7 @@ fn desired_host(name: HostName, spec: &Spec) -> DesiredHost {
         transport: TransportKind::Local,
         ssh: es_cluster::model::SshOptions::default(),
         user: None,
+        processor: es_cluster::model::Processor::default(),
         software: BTreeMap::new(),
         supervisor: if spec.systemd {
             Supervisor::Systemd

@@ -70,8 +70,8 @@ fn platform_of(folder: &Path, cluster: &str) -> Platform {
         let name = format!("{module}-{version}");
         let part =
             Bundle { bundle: Digest::of(name.as_bytes()), name: name.clone(), size: 40 << 20, into: String::new() };
-        let key = LockKey { module: module.clone(), plugin: None, version };
-        lock.artifacts.insert(key, Locked { source: name, files: vec![], bundle: Some(part), system: None });
+        let key = LockKey::new(module.clone(), None, version);
+        lock.artifacts.insert(key, Locked { source: name, files: vec![], bundle: Some(part), ..Locked::default() });
     }
     let (platform, mistakes) = desired::expand(&loaded, &lock, Digest::of(b"lock"), &indexmap::IndexMap::new());
     platform.unwrap_or_else(|| panic!("{mistakes:?}"))

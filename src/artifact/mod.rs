@@ -13,12 +13,14 @@ mod cache;
 mod checksum;
 mod client;
 mod describe;
+mod elf;
 mod error;
 mod fetch;
 mod inspect;
 mod lock;
 mod make;
 mod needed_artifacts;
+mod programs;
 mod recipe;
 mod resolve;
 #[cfg(test)]

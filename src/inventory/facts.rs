@@ -3,7 +3,7 @@
 use super::answer::{BadAnswer, Section};
 use super::disks::{DataCopy, DiskFacts};
 use crate::desired::{DesiredHost, Instance};
-use crate::model::{Name, RequirementKind, sh_quote};
+use crate::model::{Name, RequirementKind, Version, sh_quote};
 use core::net::IpAddr;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,6 +13,12 @@ use std::sync::Arc;
 /// Facts about a host. A fact is absent if no instance needs it, or if the host has no answer.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HostFacts {
+    /// The processor, as `uname -m` names it. It may be one that `cluster.kdl` can't declare.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub processor: Option<String>,
+    /// The C library.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub c_library: Option<CLibrary>,
     /// `USER` or `USER:GROUP` of roles, where the user or the group does not exist.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub missing_users: BTreeSet<String>,
@@ -80,6 +86,16 @@ impl HostFacts {
     }
 }
 
+/// The C library of a host.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum CLibrary {
+    /// The GNU C library, with its version.
+    Glibc(Version),
+    /// musl, without a loader for programs that need glibc.
+    Musl,
+}
+
 /// The bit of `CAP_NET_RAW` in a set of capabilities.
 const NET_RAW: u32 = 13;
 
@@ -121,7 +137,7 @@ pub(super) fn calls(host: &DesiredHost, instances: &[Arc<Instance>]) -> String {
     for needs in instances.iter().map(|instance| &instance.requirements[..]).chain([host.supervisor_requirements()]) {
         kinds.extend(needs.iter().map(|need| &need.kind));
     }
-    let mut calls = format!("{NEED_FUNCTIONS}say '[needs]'\n");
+    let mut calls = format!("{NEED_FUNCTIONS}say '[needs]'\nneed_system\n");
     let mut call = |words: &[&str]| calls.push_str(&line(words));
     call(&["need_kept", &host.kernel_file()]);
     let kernel: BTreeSet<String> = kinds.iter().filter_map(|kind| kernel_path(kind)).collect();
@@ -203,6 +219,9 @@ pub(super) fn facts(section: &Section<'_>) -> Result<(HostFacts, FoundIn), BadAn
         let (name, rest) = value.split_once(' ').unwrap_or((value, ""));
         let garbage = || section.garbage(line);
         match key {
+            "processor" => facts.processor = Some(super::printable(value, 20)),
+            "glibc" => facts.c_library = Version::parse(value).ok().map(CLibrary::Glibc),
+            "musl" => facts.c_library = Some(CLibrary::Musl),
             // Some settings have several numbers, or words: these are not needed.
             "sysctl" => _ = rest.trim().parse().map(|number| facts.sysctl.insert(name.replace('/', "."), number)),
             "keeps" => _ = facts.next_boot_settings.get_or_insert_default(),

@@ -36,6 +36,8 @@ pub struct FoundProcess {
     pub group: Option<String>,
     /// Its program; empty if we may not inspect the process.
     pub exe: String,
+    /// The processor of its host, as `uname -m` names it.
+    pub processor: String,
     /// Its working directory.
     pub cwd: String,
     /// The words of its command line.
@@ -198,6 +200,7 @@ fn take(process: &mut FoundProcess, line: &str) -> Option<()> {
     let text = value.to_owned();
     match key {
         "exe" => process.exe = text,
+        "processor" => process.processor = text,
         "cwd" => process.cwd = text,
         "user" => process.user = text,
         "user-is" => process.user_is_login = true,

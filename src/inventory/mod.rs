@@ -29,7 +29,7 @@ pub use answer::{ANSWER_LIMIT, BadAnswer};
 pub use disks::{DataCopy, DiskFacts};
 pub use durations::{Durations, Typical};
 pub use extract::{Extract, format_of};
-pub use facts::HostFacts;
+pub use facts::{CLibrary, HostFacts};
 pub use folders::{below, folders, is_debris, temporary_names};
 pub use hand_started::{FoundProcess, InstallationFiles, files_request, parse_seek, seek_request, version_in_paths};
 pub use job_reports::{JobReport, JobReports, JobRunState, ScheduledRun, parse_job_report};

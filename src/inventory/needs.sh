@@ -27,6 +27,16 @@ need_kept() {
         esac
     done <"$1"
 }
+# need_system: the processor and the C library. /proc/sys/kernel/arch would save a process, but is wrong under emulation.
+need_system() {
+    told=$(uname -m 2>/dev/null) || :
+    case $told in '' | *[!a-z0-9_]*) ;; *) say "processor $told" ;; esac
+    told=$(getconf GNU_LIBC_VERSION 2>/dev/null) || :
+    case $told in *[!a-z0-9.\ ]*) ;; 'glibc '*) say "$told" && return 0 ;; esac
+    # A host with musl runs programs for glibc if it has their loader.
+    for file in /lib/ld-linux* /lib64/ld-linux*; do [ ! -e "$file" ] || return 0; done
+    for file in /lib/ld-musl-*; do [ ! -e "$file" ] || say musl; done
+}
 need_openfiles() {
     # Directly from the shell's builtin, without another process.
     flush

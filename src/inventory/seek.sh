@@ -87,6 +87,7 @@ found() {
     outline
     config_of
     say '[details]'
+    text processor "$(uname -m 2>/dev/null)"
     unit
     was=$IFS IFS=$nl
     set -f

@@ -2,7 +2,7 @@
 
 use crate::desired::DescriptionRecord;
 use crate::host::Claim;
-use crate::inventory::{DestroyRecord, Hold, HoldKind, SoftwareObservation, UndoRecord};
+use crate::inventory::{CLibrary, DestroyRecord, Hold, HoldKind, SoftwareObservation, UndoRecord};
 use crate::model::{Digest, SupervisorKind};
 use std::collections::{BTreeMap, BTreeSet};
 use tokio::time::Instant;
@@ -12,6 +12,10 @@ use tokio::time::Instant;
 pub struct SimMachine {
     /// The folder that es_cluster writes to.
     pub prefix: String,
+    /// Its processor, as `uname -m` names it.
+    pub processor: Option<String>,
+    /// Its C library.
+    pub c_library: Option<CLibrary>,
     /// The folders and the user exist.
     pub prepared: bool,
     /// Files in `install/`.

@@ -35,6 +35,8 @@ pub(super) fn observe(machine: &SimMachine, wanted: &ObservationRequest) -> Host
         },
         init: init(machine),
         facts: HostFacts {
+            processor: machine.processor.clone(),
+            c_library: machine.c_library.clone(),
             sysctl: machine.kernel.clone(),
             next_boot_settings: machine.kept.clone(),
             commands: machine.commands.clone(),

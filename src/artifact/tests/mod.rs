@@ -3,6 +3,7 @@
 mod cache;
 mod clients;
 mod lock;
+mod programs;
 
 use super::bundle::BundleLayout;
 use super::fetch::Fetcher;

@@ -5,7 +5,7 @@ use super::strangers::taken_over;
 use crate::ssh_host::server::Server;
 use async_trait::async_trait;
 use es_cluster::host::Op;
-use es_cluster::inventory::ProcessObservation;
+use es_cluster::inventory::{CLibrary, ProcessObservation};
 use es_cluster::model::Bundle;
 use es_cluster::model::sh_quote;
 use es_cluster::remote::{
@@ -84,6 +84,10 @@ async fn life_of(mut lab: Lab, shell: &str) {
     for verify in [false, true] {
         let seen = lab.look(&[&one], verify).await;
         assert!(seen.prepared && seen.memory > 0 && seen.debris.is_empty(), "{shell}: {seen:#?}");
+        assert_eq!(seen.facts.processor.as_deref(), Some(std::env::consts::ARCH), "{shell}");
+        // BusyBox has no `getconf`.
+        let has_glibc = matches!(seen.facts.c_library, Some(CLibrary::Glibc(_)));
+        assert_eq!(has_glibc, !shell.contains("busybox"), "{shell}: {:?}", seen.facts);
         assert_eq!(format!("{:?}", seen.software.values().collect::<Vec<_>>()), "[Intact]", "{shell}");
         let seen = &seen.instances["one"];
         assert_eq!(seen.current, Some(one.content_generation), "{shell}");

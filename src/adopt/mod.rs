@@ -13,6 +13,7 @@ mod java;
 mod notes;
 mod others;
 mod ports;
+mod processors;
 mod read;
 mod software;
 mod starter;
@@ -92,6 +93,10 @@ pub fn adopt(
     if !cluster.boot && instances.iter().any(|instance| instance.unit.is_some()) {
         notes.add("the old units start at boot, and their successors would not: write supervisor \"systemd\" into `cluster`, or add boot=#true".to_owned());
     }
+    let one_of_each_host = looked.iter().filter_map(|(name, found)| {
+        Some((name, found.as_ref().ok()?.iter().find(|process| !process.processor.is_empty())?))
+    });
+    let given = processors::declare(given, cluster, one_of_each_host, &mut notes);
     let versions = versions::PlatformVersions::of(cluster, modules, &instances, &mut notes);
     let groups = groups::groups(instances, &versions, &mut notes);
     let instances = groups.iter().map(|group| group.members.len()).sum();

@@ -3,11 +3,11 @@
 
 use super::host_rules::machine_of;
 use super::requirement_check::{
-    DISK, PREFIX, RequirementCheck, RequirementState, RequirementTopic, SETPRIV, SYSTEMD, TAKEN,
+    CheckedRequirement, DISK, PREFIX, RequirementCheck, RequirementState, RequirementTopic, SETPRIV, SYSTEMD, TAKEN,
 };
 use super::requirement_messages::RequirementMessage;
 use super::safety::Safety;
-use super::{PlanInput, Step, StepKind, provide};
+use super::{PlanInput, Step, StepKind, native_code, provide};
 use crate::desired::{DesiredHost, HostRequirement, Instance};
 use crate::diff::packages;
 use crate::inventory::{HostObservation, ProcessObservation};
@@ -22,30 +22,6 @@ const USER: &str = "user";
 
 /// systemd reads this from version 229 on; earlier ones kill after 90 seconds.
 const WITHOUT_LIMIT: &str = "TimeoutStopSec=infinity";
-
-/// One requirement on one host. The order of its fields is the order of the table: the worst first.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
-struct CheckedRequirement {
-    state: RequirementState,
-    name: String,
-    wants: String,
-    has: String,
-    can_be_allowed: bool,
-    topic: RequirementTopic,
-}
-
-impl CheckedRequirement {
-    fn new(state: RequirementState, topic: RequirementTopic, name: &str, wants: &str, has: &str) -> Self {
-        Self {
-            state,
-            name: name.to_owned(),
-            wants: wants.to_owned(),
-            has: has.to_owned(),
-            can_be_allowed: false,
-            topic,
-        }
-    }
-}
 
 /// The rows of the table: for each result, the roles and the hosts that have it.
 #[derive(Default)]
@@ -78,6 +54,9 @@ pub fn requirement_checks(input: &PlanInput<'_>) -> Vec<RequirementCheck> {
         }
         for requirement in declared.supervisor_requirements() {
             table.add(name, supervisor(), host.check(requirement, None));
+        }
+        for check in native_code::checks(declared, observed) {
+            table.add(name, None, check);
         }
         if let Some(user) = &declared.user {
             table.add(name, None, check_user(user, observed.user_exists, observed));
@@ -300,7 +279,7 @@ fn check_disks(input: &PlanInput<'_>) -> Vec<RequirementCheck> {
     machines.into_values().map(check).collect()
 }
 
-/// Refuses steps that would start something without what it needs.
+/// Refuses steps that would start something without what it needs, or unpack software that can't run.
 pub(super) fn judge(checks: &[RequirementCheck], steps: &[Step], safety: &mut Safety) {
     let started: BTreeSet<&InstanceId> =
         steps.iter().flat_map(|step| step.kind.rolls()).map(|roll| &roll.instance).collect();
@@ -308,13 +287,25 @@ pub(super) fn judge(checks: &[RequirementCheck], steps: &[Step], safety: &mut Sa
         .iter()
         .filter_map(|step| if let StepKind::Supervise { host } = &step.kind { Some(host) } else { None })
         .collect();
+    let assembled: BTreeSet<(&HostName, &String)> = steps
+        .iter()
+        .filter_map(
+            |step| if let StepKind::Assemble { host, folder } = &step.kind { Some((host, folder)) } else { None },
+        )
+        .collect();
     let is_needed = |check: &RequirementCheck| {
         let starts_supervisor = || {
             supervisor().is_some_and(|supervisor| check.by.contains(&supervisor))
                 && check.hosts.iter().any(|host| supervised.contains(host))
         };
         let starts_instance = || started.iter().any(|id| check.hosts.contains(&id.host) && check.by.contains(&id.role));
-        if check.topic == RequirementTopic::Disk { !steps.is_empty() } else { starts_supervisor() || starts_instance() }
+        match &check.topic {
+            RequirementTopic::Disk => !steps.is_empty(),
+            RequirementTopic::Programs { software, .. } | RequirementTopic::Glibc(software) => {
+                check.hosts.iter().any(|host| software.keys().any(|folder| assembled.contains(&(host, folder))))
+            }
+            _ => starts_supervisor() || starts_instance(),
+        }
     };
     for check in checks {
         let RequirementMessage { message, help } = RequirementMessage::of(check);

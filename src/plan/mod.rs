@@ -32,6 +32,7 @@ mod majority;
 mod member_lists;
 mod members;
 mod membership;
+mod native_code;
 mod notes;
 mod objections;
 mod overrides;

@@ -177,6 +177,10 @@ rules! {
     PORT_TAKEN = "port-taken";
     /// The disk has no room for software or data.
     DISK = "disk";
+    /// A host would get software that has no program for its processor.
+    PROCESSOR = "processor";
+    /// A host would get software that needs a newer glibc than it has.
+    GLIBC = "glibc";
     /// The disk of a declared folder is not mounted, or can't be written.
     MOUNT = "mount";
     /// A declared folder belongs to another user.

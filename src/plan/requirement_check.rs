@@ -1,9 +1,9 @@
 //! One line of the table of host requirements.
 
 use super::Refusal;
-use crate::model::{HostName, RequirementKind, RoleId};
+use crate::model::{HostName, Processor, RequirementKind, RoleId};
 use serde::Serialize;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// One requirement, and the hosts with the same result.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -26,6 +26,30 @@ pub struct RequirementCheck {
     /// What it is about.
     #[serde(skip)]
     pub(super) topic: RequirementTopic,
+}
+
+/// One requirement on one host. The order of its fields is the order of the table: the worst first.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct CheckedRequirement {
+    pub(super) state: RequirementState,
+    pub(super) name: String,
+    pub(super) wants: String,
+    pub(super) has: String,
+    pub(super) can_be_allowed: bool,
+    pub(super) topic: RequirementTopic,
+}
+
+impl CheckedRequirement {
+    pub(super) fn new(state: RequirementState, topic: RequirementTopic, name: &str, wants: &str, has: &str) -> Self {
+        Self {
+            state,
+            name: name.to_owned(),
+            wants: wants.to_owned(),
+            has: has.to_owned(),
+            can_be_allowed: false,
+            topic,
+        }
+    }
 }
 
 /// Whether a requirement is met.
@@ -86,7 +110,24 @@ pub(super) enum RequirementTopic {
     Program(String),
     /// A kernel setting, with a value that meets the requirement.
     Sysctl(u64),
+    /// The host has the declared processor.
+    DeclaredProcessor,
+    /// The lock says which processors this new software has programs for.
+    Inspected {
+        software: NewSoftware,
+        declared: Processor,
+    },
+    /// This new software has programs for the host's processor.
+    Programs {
+        software: NewSoftware,
+        declared: Processor,
+    },
+    /// The host's C library runs this new software.
+    Glibc(NewSoftware),
 }
+
+/// Software that a host does not have yet: `NAME VERSION` by the name of its folder.
+pub(super) type NewSoftware = BTreeMap<String, String>;
 
 impl RequirementTopic {
     /// The topic of a requirement that a module declares.

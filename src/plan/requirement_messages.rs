@@ -1,7 +1,10 @@
 //! What a plan says of a host that lacks something: one sentence, and one way out, for each kind of requirement.
 
-use super::requirement_check::{RequirementCheck, RequirementState, RequirementTopic};
-use crate::model::{HostName, RoleId};
+use super::requirement_check::{NewSoftware, RequirementCheck, RequirementState, RequirementTopic};
+use crate::model::{HostName, Processor, RoleId};
+
+/// Most hosts that a message about software names. The table of requirements has all of them.
+const NAMED_HOSTS: usize = 8;
 
 /// What is wrong, and the way out.
 pub(super) struct RequirementMessage {
@@ -12,6 +15,11 @@ pub(super) struct RequirementMessage {
 impl RequirementMessage {
     fn new(message: String, help: &str) -> Self {
         Self { message, help: help.to_owned() }
+    }
+
+    /// A plan shows no help with a warning, so the message has it too.
+    fn warning(check: &RequirementCheck, problem: &str, help: &str) -> Self {
+        Self::new(format!("{}: {problem}; {help}", some_hosts(check)), help)
     }
 
     /// The message for a requirement that hosts do not meet.
@@ -89,6 +97,33 @@ impl RequirementMessage {
             RequirementTopic::Sysctl(value) => {
                 Self { message: format!("{hosts}: {need} is {has}; {needs} {wants}"), help: set_kernel(check, *value) }
             }
+            RequirementTopic::DeclaredProcessor => {
+                let problem = format!("the processor is {has}, but cluster.kdl chooses software for {wants}");
+                Self::warning(check, &problem, &declare_processor(check))
+            }
+            RequirementTopic::Inspected { software, declared } => {
+                let problem =
+                    format!("the processor is {has}; cluster.lock does not say whether it runs {}", listed(software));
+                let help = match Processor::named(has) {
+                    Some(observed) if observed == *declared => "run `esplan lock`".to_owned(),
+                    Some(_) => declare_processor(check),
+                    None => "remove this software from cluster.lock, then run `esplan lock`".to_owned(),
+                };
+                Self::warning(check, &problem, &help)
+            }
+            RequirementTopic::Programs { software, declared } => {
+                let (hosts, have) = (some_hosts(check), if software.len() == 1 { "has" } else { "have" });
+                let message =
+                    format!("{hosts}: the processor is {has}; {} {have} programs only for {wants}", listed(software));
+                let is_undeclared = Processor::named(has).is_some_and(|observed| observed != *declared);
+                let help = if is_undeclared { declare_processor(check) } else { lock_another_build(has) };
+                Self { message, help }
+            }
+            RequirementTopic::Glibc(software) => {
+                let (hosts, needs) = (some_hosts(check), if software.len() == 1 { "needs" } else { "need" });
+                let message = format!("{hosts}: the C library is {has}; {} {needs} glibc {wants}", listed(software));
+                Self { message, help: format!("use a system with glibc {wants}; or {}", lock_another_build(has)) }
+            }
         }
     }
 }
@@ -102,6 +137,30 @@ fn needs(check: &RequirementCheck) -> String {
         _ => "need",
     };
     format!("{} {verb}", roles.join(", "))
+}
+
+/// The first hosts. A whole fleet can have the same processor, and its names would push the rest out of a message.
+fn some_hosts(check: &RequirementCheck) -> String {
+    let named: Vec<&str> = check.hosts.iter().take(NAMED_HOSTS).map(HostName::as_str).collect();
+    match check.hosts.len() - named.len() {
+        0 => named.join(", "),
+        unnamed => format!("{} and {unnamed} more", named.join(", ")),
+    }
+}
+
+fn listed(software: &NewSoftware) -> String {
+    software.values().map(String::as_str).collect::<Vec<_>>().join(", ")
+}
+
+/// The way out for hosts that have another processor than the declared one.
+fn declare_processor(check: &RequirementCheck) -> String {
+    let hosts = if check.hosts.len() == 1 { "this host" } else { "these hosts" };
+    format!("write `processor=\"{}\"` on {hosts} in cluster.kdl, then run `esplan lock`", check.has)
+}
+
+/// The way out where the locked bytes are for another processor or C library.
+fn lock_another_build(system: &str) -> String {
+    format!("put a build for {system} into install/, remove the old entry from cluster.lock, and run `esplan lock`")
 }
 
 /// The way out for a kernel setting.

@@ -58,6 +58,7 @@ mod objections;
 mod old_units;
 mod pinned_modules;
 mod platform;
+mod processors;
 mod progress;
 mod props;
 mod provide;

@@ -5,10 +5,10 @@ use crate::descriptions::description;
 use es_cluster::desired::Platform;
 use es_cluster::diag::Spanned;
 use es_cluster::inventory::{
-    Adoption, DataCopy, DestroyRecord, DiskFacts, Inventory, NotObserved, Observation, OldUnit, ProcessObservation,
-    Verdict,
+    Adoption, CLibrary, DataCopy, DestroyRecord, DiskFacts, Inventory, NotObserved, Observation, OldUnit,
+    ProcessObservation, Verdict,
 };
-use es_cluster::model::{InstanceId, ModuleName};
+use es_cluster::model::{Contents, InstanceId, ModuleName, Processor, Version};
 use es_cluster::plan::{PlanOptions, Refusal, Request};
 use std::sync::Arc;
 
@@ -37,8 +37,22 @@ fn on_disk(rule: &str, name: &'static str, disk: DiskFacts, copied: bool) -> Cas
     })
 }
 
+/// A case with a host that would get Redis, built for x86 and glibc 2.34.
+fn new_redis(rule: &str, name: &'static str, processor: &'static str, c_library: CLibrary) -> Case {
+    Case::new(rule, name).when(move |platform, inventory| {
+        let host = platform.hosts.values_mut().find(|host| host.name.as_str() == "node1").expect("declared");
+        let redis = host.software.values_mut().find(|software| software.module.as_str() == "redis").expect("used");
+        let programs = [(Processor::X86_64, Version::parse("2.34").ok())].into();
+        Arc::make_mut(redis).contents = Some(Contents { programs, ..Contents::default() });
+        let seen = at(inventory, "node1");
+        seen.software.remove(&redis.folder);
+        (seen.facts.processor, seen.facts.c_library) = (Some(processor.to_owned()), Some(c_library.clone()));
+    })
+}
+
 pub(super) fn cases() -> Vec<Case> {
     let disk = DiskFacts::default;
+    let glibc = |version: &str| CLibrary::Glibc(Version::parse(version).expect("a version"));
     let on_root = |expected: Option<&str>| DiskFacts {
         mounted_at: Some("/".to_owned()),
         unmounted: expected.map(str::to_owned),
@@ -143,6 +157,10 @@ pub(super) fn cases() -> Vec<Case> {
             host.software.clear();
             host.facts.free = Some(1 << 20);
         }),
+        new_redis("x86 programs on an ARM host", Refusal::PROCESSOR, "aarch64", glibc("2.36")),
+        new_redis("a processor that can't be declared", Refusal::PROCESSOR, "ppc64le", glibc("2.36")),
+        new_redis("a glibc that is too old", Refusal::GLIBC, "x86_64", glibc("2.28")),
+        new_redis("a host with musl", Refusal::GLIBC, "x86_64", CLibrary::Musl),
         on_disk("a disk that is not mounted", Refusal::MOUNT, on_root(None), false),
         on_disk("a disk of fstab that is not mounted", Refusal::MOUNT, on_root(Some("/data1")), false),
         on_disk("a disk that can't be written", Refusal::MOUNT, DiskFacts { read_only: true, ..disk() }, false),

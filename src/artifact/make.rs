@@ -10,6 +10,9 @@ use sha2::{Digest as _, Sha256};
 use std::io::{self, BufWriter, Write};
 use std::path::PathBuf;
 
+/// Bytes of a bundle that are written at a time.
+const CHUNK: usize = 256 * 1024;
+
 /// The name of a bundle, in messages and in its file name.
 pub(super) fn part_name(key: &LockKey) -> String {
     match &key.plugin {
@@ -36,7 +39,8 @@ pub(super) fn make(
     let mut inputs: Vec<_> = opened.iter_mut().map(|(name, file)| FetchedFile { name, file }).collect();
     let mut aside = cache.start_bundle()?;
     let (sha256, size) = {
-        let mut out = Hashed { inner: BufWriter::new(aside.as_file_mut()), hasher: Sha256::new(), size: 0 };
+        let mut out =
+            Hashed { inner: BufWriter::with_capacity(CHUNK, aside.as_file_mut()), hasher: Sha256::new(), size: 0 };
         pack(&mut inputs, layout, BundleLimits::default(), cache.scratch()?, &mut out)?;
         (Digest::from_bytes(out.hasher.finalize().into()), out.size)
     };

@@ -11,6 +11,7 @@ mod tar;
 #[cfg(test)]
 mod tests;
 mod zip;
+mod zstd;
 
 pub(super) use path::inner_path;
 pub use refusal::ArchiveRefusal;
@@ -24,6 +25,8 @@ use stream::Form;
 
 /// Names at the top of an archive that an error lists.
 const MAX_TOPS: usize = 12;
+/// The `root` that means the only folder at the top of an archive, whatever its name.
+const ONLY_FOLDER: &str = "*";
 
 /// The limits of one bundle.
 #[derive(Debug, Clone, Copy)]
@@ -46,8 +49,8 @@ impl Default for BundleLimits {
     fn default() -> Self {
         let gib = 1024 * 1024 * 1024;
         Self {
-            entries: 100_000,
-            names: 24 * 1024 * 1024,
+            entries: 500_000,
+            names: 64 * 1024 * 1024,
             unpacked: 4 * gib,
             stream: 6 * gib,
             ratio: 100,
@@ -124,16 +127,18 @@ fn add(input: &mut FetchedFile<'_>, layout: &BundleLayout, spool: &mut Spool) ->
     input.file.seek(SeekFrom::Start(0)).map_err(ArchiveRefusal::Disk)?;
     (&mut *input.file).take(stream::PEEK as u64).read_to_end(&mut start).map_err(ArchiveRefusal::Disk)?;
     input.file.seek(SeekFrom::Start(0)).map_err(ArchiveRefusal::Disk)?;
-    let jar = std::path::Path::new(input.name).extension().is_some_and(|extension| extension == "jar");
+    let is_named = |wanted: &str| std::path::Path::new(input.name).extension().is_some_and(|found| found == wanted);
     let form = Form::of(&start);
-    if layout.as_it_is || form == Form::Unknown || (jar && layout.root.is_empty()) {
+    if layout.as_it_is || form == Form::Unknown || (is_named("jar") && layout.root.is_empty()) {
         spool.count()?;
         let program = start.starts_with(b"#!") || start.starts_with(b"\x7fELF");
         let path = join(&layout.into, &entry_path(input.name.as_bytes())?);
         return spool.file(&path, program, &mut *input.file);
     }
-    let mut target = BundleTarget { spool, layout, tops: BTreeSet::new(), found: false };
+    let root = (layout.root != ONLY_FOLDER).then(|| layout.root.clone());
+    let mut target = BundleTarget { spool, layout, root, tops: BTreeSet::new(), found: false };
     match form {
+        Form::Zip if is_named("conda") => zip::read_conda(input.file, &mut target)?,
         Form::Zip => zip::read(input.file, &mut target)?,
         Form::Ar => deb::read(input.file, &mut target)?,
         _ => {
@@ -144,10 +149,12 @@ fn add(input: &mut FetchedFile<'_>, layout: &BundleLayout, spool: &mut Spool) ->
     target.finish()
 }
 
-/// Receives the entries of one archive: strips the root, adds `into`, checks paths.
+/// Receives the entries of one archive: strips the root, drops `without`, adds `into`, checks paths.
 struct BundleTarget<'a> {
     spool: &'a mut Spool,
     layout: &'a BundleLayout,
+    /// The root; for [`ONLY_FOLDER`] it is unknown until the first entry.
+    root: Option<String>,
     /// The first names at the top, for an error.
     tops: BTreeSet<String>,
     /// Whether an entry was inside the root.
@@ -159,18 +166,46 @@ impl BundleTarget<'_> {
         self.spool.limits()
     }
 
-    /// The path in the bundle; `None` for an entry outside the root.
+    /// Counts an entry and returns its path in the bundle; `None` for one that is outside the root or left out.
     fn place(&mut self, raw: &[u8]) -> Result<Option<String>, ArchiveRefusal> {
         self.spool.count()?;
         let path = entry_path(raw)?;
-        if self.tops.len() < MAX_TOPS
-            && let Some(top) = path.split('/').next().filter(|top| !top.is_empty())
-        {
-            self.tops.insert(refusal::shown(top.as_bytes()));
+        if let Some(top) = path.split('/').next().filter(|top| !top.is_empty()) {
+            if self.tops.len() < MAX_TOPS {
+                self.tops.insert(refusal::shown(top.as_bytes()));
+            }
+            let root = self.root.get_or_insert_with(|| top.to_owned());
+            if self.layout.root == ONLY_FOLDER && root != top {
+                return Err(self.no_only_folder());
+            }
         }
-        let Some(rest) = below(&self.layout.root, &path) else { return Ok(None) };
-        self.found = true;
-        Ok(Some(if rest.is_empty() { String::new() } else { join(&self.layout.into, rest) }))
+        self.found |= self.below_root(&path).is_some();
+        Ok(self.in_bundle(&path))
+    }
+
+    /// The same for an entry that is not a folder.
+    fn place_leaf(&mut self, raw: &[u8]) -> Result<Option<String>, ArchiveRefusal> {
+        match self.place(raw)? {
+            Some(path) if path.is_empty() && self.layout.root == ONLY_FOLDER => Err(self.no_only_folder()),
+            path => Ok(path),
+        }
+    }
+
+    fn below_root<'p>(&self, path: &'p str) -> Option<&'p str> {
+        below(self.root.as_deref()?, path)
+    }
+
+    /// Where a path of the archive is in the bundle; empty for the root.
+    fn in_bundle(&self, path: &str) -> Option<String> {
+        let rest = self.below_root(path)?;
+        if self.layout.without.iter().any(|left_out| below(left_out, rest).is_some()) {
+            return None;
+        }
+        Some(if rest.is_empty() { String::new() } else { join(&self.layout.into, rest) })
+    }
+
+    fn no_only_folder(&self) -> ArchiveRefusal {
+        ArchiveRefusal::NoOnlyFolder { tops: self.tops.iter().cloned().collect() }
     }
 
     fn folder(&mut self, raw: &[u8]) -> Result<(), ArchiveRefusal> {
@@ -181,14 +216,25 @@ impl BundleTarget<'_> {
     }
 
     fn file(&mut self, raw: &[u8], executable: bool, content: &mut impl Read) -> Result<(), ArchiveRefusal> {
-        match self.place(raw)? {
+        match self.place_leaf(raw)? {
             Some(path) => self.spool.file(&path, executable, content),
             None => Ok(()),
         }
     }
 
+    /// A hard link becomes a copy. Its target is a path of the archive.
+    fn hard_link(&mut self, raw: &[u8], target: &[u8]) -> Result<(), ArchiveRefusal> {
+        let Some(path) = self.place_leaf(raw)? else { return Ok(()) };
+        if let Some(original) = entry_path(target).ok().and_then(|target| self.in_bundle(&target))
+            && self.spool.duplicate(&path, &original)?
+        {
+            return Ok(());
+        }
+        Err(ArchiveRefusal::HardLinkOut { entry: refusal::shown(raw), target: refusal::shown(target) })
+    }
+
     fn link(&mut self, raw: &[u8], target: &[u8]) -> Result<(), ArchiveRefusal> {
-        match self.place(raw)? {
+        match self.place_leaf(raw)? {
             Some(path) => self.spool.link(&path, target),
             None => Ok(()),
         }
@@ -203,9 +249,9 @@ impl BundleTarget<'_> {
     }
 
     fn finish(self) -> Result<(), ArchiveRefusal> {
-        if !self.layout.root.is_empty() && !self.found {
+        if let Some(root) = self.root.filter(|root| !root.is_empty() && !self.found) {
             let tops = self.tops.into_iter().collect();
-            return Err(ArchiveRefusal::NoRoot { root: self.layout.root.clone(), tops });
+            return Err(ArchiveRefusal::NoRoot { root, tops });
         }
         Ok(())
     }

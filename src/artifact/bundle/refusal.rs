@@ -2,6 +2,9 @@
 
 use std::io;
 
+/// What to do about a link whose target is not in the bundle.
+const LEAVE_OUT: &str = "if the software runs without the link, name it in `without` of the module's source";
+
 /// Why an archive was refused.
 #[derive(Debug, thiserror::Error)]
 pub enum ArchiveRefusal {
@@ -13,8 +16,8 @@ pub enum ArchiveRefusal {
         /// What is wrong with its path.
         why: &'static str,
     },
-    /// An entry is neither a file, nor a folder, nor a symbolic link.
-    #[error("the entry {entry} is {kind}; only files, folders and symbolic links are supported")]
+    /// An entry is neither a file, nor a folder, nor a link.
+    #[error("the entry {entry} is {kind}; only files, folders and links are supported")]
     Kind {
         /// The entry, escaped.
         entry: String,
@@ -22,12 +25,26 @@ pub enum ArchiveRefusal {
         kind: String,
     },
     /// A symbolic link leads out of the bundle.
-    #[error("the link {entry} leads out of the archive, to {target}")]
+    #[error("the link {entry} leads out of the archive, to {target}\nhelp: {LEAVE_OUT}")]
     LinkOut {
         /// The entry, escaped.
         entry: String,
         /// Its target, escaped.
         target: String,
+    },
+    /// The target of a hard link is not in the bundle.
+    #[error("the hard link {entry} points to {target}, which is not an earlier file of the bundle\nhelp: {LEAVE_OUT}")]
+    HardLinkOut {
+        /// The entry, escaped.
+        entry: String,
+        /// Its target, escaped.
+        target: String,
+    },
+    /// The root is the only top folder, and the archive has something else at its top.
+    #[error("it does not have exactly one folder at its top, but: {}\nhelp: correct `root` in the module", .tops.join(", "))]
+    NoOnlyFolder {
+        /// The first names at the top.
+        tops: Vec<String>,
     },
     /// The declared root is not in the archive.
     #[error("it has no folder {root:?}; at its top are: {}\nhelp: correct `root` in the module", .tops.join(", "))]

@@ -10,6 +10,8 @@ use std::io::{self, BufReader, BufWriter, Read, Seek, SeekFrom, Write};
 
 /// Most links in a row; with more of them the target counts as outside.
 const MAX_HOPS: u32 = 40;
+/// Bytes that are copied at a time.
+const CHUNK: usize = 64 * 1024;
 
 /// The kind of an entry.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -32,7 +34,11 @@ pub(super) struct Spool {
     data: BufWriter<File>,
     /// Bytes in `data`.
     written: u64,
-    entries: BTreeMap<String, SpooledKind>,
+    /// Bytes of all files; those of a hard link count again.
+    unpacked: u64,
+    /// For copying; the same for all files.
+    chunk: Vec<u8>,
+    entries: BTreeMap<Box<str>, SpooledKind>,
     /// Bytes of all paths and targets, which are in memory.
     names: u64,
     /// Entries so far, also those outside the root.
@@ -45,7 +51,17 @@ pub(super) struct Spool {
 impl Spool {
     /// An empty spool whose contents go to `data`.
     pub(super) fn new(data: File, limits: BundleLimits) -> Self {
-        Self { data: BufWriter::new(data), written: 0, entries: BTreeMap::new(), names: 0, seen: 0, input: 0, limits }
+        Self {
+            data: BufWriter::with_capacity(CHUNK, data),
+            written: 0,
+            unpacked: 0,
+            chunk: vec![0; CHUNK],
+            entries: BTreeMap::new(),
+            names: 0,
+            seen: 0,
+            input: 0,
+            limits,
+        }
     }
 
     pub(super) const fn limits(&self) -> &BundleLimits {
@@ -99,11 +115,24 @@ impl Spool {
         self.insert(path, SpooledKind::File { start, len, executable })
     }
 
+    /// Adds a copy of the file `original`, so that a hard link and a second file give the same bundle. Returns whether
+    /// there is such a file.
+    pub(super) fn duplicate(&mut self, path: &str, original: &str) -> Result<bool, ArchiveRefusal> {
+        let Some(&SpooledKind::File { start, len, executable }) = self.entries.get(original) else { return Ok(false) };
+        self.grow(len)?;
+        self.insert(path, SpooledKind::File { start, len, executable })?;
+        Ok(true)
+    }
+
+    const fn grow(&mut self, bytes: u64) -> Result<(), ArchiveRefusal> {
+        self.unpacked += bytes;
+        self.limits.check_growth(self.unpacked, self.input)
+    }
+
     fn copy(&mut self, mut content: impl Read) -> Result<u64, ArchiveRefusal> {
-        let mut buffer = vec![0u8; 64 * 1024];
         let mut len = 0u64;
         loop {
-            let count = match content.read(&mut buffer) {
+            let count = match content.read(&mut self.chunk) {
                 Ok(0) => return Ok(len),
                 Ok(count) => count,
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => continue,
@@ -111,8 +140,8 @@ impl Spool {
             };
             len += count as u64;
             self.written += count as u64;
-            self.limits.check_growth(self.written, self.input)?;
-            self.data.write_all(&buffer[..count]).map_err(ArchiveRefusal::Disk)?;
+            self.grow(count as u64)?;
+            self.data.write_all(&self.chunk[..count]).map_err(ArchiveRefusal::Disk)?;
         }
     }
 
@@ -133,7 +162,7 @@ impl Spool {
         if self.names > self.limits.names {
             return Err(ArchiveRefusal::TooMuch { limit: self.limits.names, what: "bytes of names" });
         }
-        self.entries.insert(path.to_owned(), kind);
+        self.entries.insert(path.into(), kind);
         if self.entries.len() as u64 > self.limits.entries {
             return Err(ArchiveRefusal::TooMuch { limit: self.limits.entries, what: "entries" });
         }
@@ -156,26 +185,26 @@ impl Spool {
         Ok(())
     }
 
-    /// Checks links, and names that differ only in case. That needs all entries.
+    /// Checks links. That needs all entries.
     fn check(&self) -> Result<(), ArchiveRefusal> {
-        let mut folded = BTreeSet::new();
+        let mut lowercase_links = BTreeSet::new();
         for (path, kind) in &self.entries {
-            let lower = path.to_lowercase();
-            let twin = lower != *path && (self.entries.contains_key(&lower) || !folded.insert(lower));
-            if twin {
-                return Err(ArchiveRefusal::path(
-                    path.as_bytes(),
-                    "differs from another entry only in upper and lower case",
-                ));
-            }
-            if let SpooledKind::Link { target } = kind {
-                self.resolve(parent(path), target, &mut 0).ok_or_else(|| ArchiveRefusal::LinkOut {
-                    entry: shown(path.as_bytes()),
-                    target: shown(target.as_bytes()),
-                })?;
-            }
+            let SpooledKind::Link { target } = kind else { continue };
+            self.resolve(parent(path), target, &mut 0).ok_or_else(|| ArchiveRefusal::LinkOut {
+                entry: shown(path.as_bytes()),
+                target: shown(target.as_bytes()),
+            })?;
+            lowercase_links.insert(path.to_lowercase());
         }
-        Ok(())
+        // Names may differ only in case, with one exception: on a file system that ignores case, the content of such a
+        // folder would be written through the link.
+        let mut folders = self.entries.iter().filter(|(_, kind)| **kind == SpooledKind::Folder).map(|(path, _)| path);
+        match folders.find(|path| lowercase_links.contains(&path.to_lowercase())) {
+            Some(path) => {
+                Err(ArchiveRefusal::path(path.as_bytes(), "differs from a link only in upper and lower case"))
+            }
+            None => Ok(()),
+        }
     }
 
     /// The path in the bundle that `target` means in the folder `from`; `None` when it leads out. Follows links like
@@ -193,7 +222,7 @@ impl Spool {
                 ".." => place = parent(&place).to_owned(),
                 segment => {
                     let next = join(&place, segment);
-                    place = match self.entries.get(&next) {
+                    place = match self.entries.get(next.as_str()) {
                         Some(SpooledKind::Link { target }) => self.resolve(&place, target, hops)?,
                         _ => next,
                     };
@@ -223,14 +252,14 @@ impl Spool {
                 SpooledKind::Link { target } => {
                     header.set_entry_type(tar::EntryType::Symlink);
                     header.set_mode(0o777);
-                    tar.append_link(&mut header, path, target)
+                    tar.append_link(&mut header, &**path, target)
                 }
                 SpooledKind::File { start, len, executable } => {
                     header.set_entry_type(tar::EntryType::Regular);
                     header.set_mode(if *executable { 0o755 } else { 0o644 });
                     header.set_size(*len);
                     data.seek(SeekFrom::Start(*start)).map_err(ArchiveRefusal::Disk)?;
-                    tar.append_data(&mut header, path, data.by_ref().take(*len))
+                    tar.append_data(&mut header, &**path, data.by_ref().take(*len))
                 }
             };
             written.map_err(ArchiveRefusal::Disk)?;

@@ -1,6 +1,7 @@
 //! Recognises the format of an archive by its first bytes, and decompresses streams with limits.
 
 use super::refusal::ArchiveRefusal;
+use super::zstd::ZstdFrames;
 use flate2::read::MultiGzDecoder;
 use std::io::{self, BufReader, Read};
 use xz2::read::XzDecoder;
@@ -32,7 +33,8 @@ impl Form {
             [b'P', b'K', 3, 4, ..] | [b'P', b'K', 5, 6, ..] => Self::Zip,
             [0x1f, 0x8b, ..] => Self::Gzip,
             [0xfd, b'7', b'z', b'X', b'Z', 0, ..] => Self::Xz,
-            [0x28, 0xb5, 0x2f, 0xfd, ..] => Self::Zstd,
+            // A frame with content, or one to skip.
+            [0x28, 0xb5, 0x2f, 0xfd, ..] | [0x50..=0x5f, 0x2a, 0x4d, 0x18, ..] => Self::Zstd,
             [b'B', b'Z', b'h', ..] => Self::Bzip2,
             [b'!', b'<', b'a', b'r', b'c', b'h', b'>', b'\n', ..] => Self::Ar,
             start if start.len() >= 262 && &start[257..262] == b"ustar" => Self::Tar,
@@ -85,16 +87,11 @@ pub(super) fn tar_stream<'a>(input: impl Read + 'a, limit: u64) -> Result<Box<dy
                 .map_err(|error| ArchiveRefusal::Damaged(error.to_string()))?;
             Box::new(XzDecoder::new_stream(complete, stream))
         }
-        Form::Zstd => {
-            return Err(ArchiveRefusal::Unsupported {
-                what: "a zstd archive",
-                help: "pack it again with gzip or xz, or use another source",
-            });
-        }
+        Form::Zstd => Box::new(ZstdFrames::new(complete)),
         Form::Bzip2 => {
             return Err(ArchiveRefusal::Unsupported {
                 what: "a bzip2 archive",
-                help: "pack it again with gzip or xz, or use another source",
+                help: "pack it again with gzip, xz or zstd, or use another source",
             });
         }
         Form::Zip | Form::Ar | Form::Unknown => {

@@ -63,7 +63,7 @@ fn add(
         EntryType::Regular | EntryType::Continuous if is_old_folder => target.folder(raw),
         EntryType::Regular | EntryType::Continuous => target.file(raw, executable, content),
         EntryType::Symlink => target.link(raw, &link.unwrap_or_default()),
-        EntryType::Link => target.other(raw, "a hard link"),
+        EntryType::Link => target.hard_link(raw, &link.unwrap_or_default()),
         EntryType::Char | EntryType::Block => target.other(raw, "a device"),
         EntryType::Fifo => target.other(raw, "a named pipe"),
         EntryType::GNUSparse => target.other(raw, "a sparse file"),

@@ -1,7 +1,7 @@
-//! Reads zip archives: zips, wheels, jars.
+//! Reads zip archives: zips, wheels, jars, and conda packages.
 
-use super::BundleTarget;
 use super::refusal::ArchiveRefusal;
+use super::{BundleTarget, stream, tar};
 use std::cell::Cell;
 use std::fs::File;
 use std::io::{self, BufReader, Read, Seek, SeekFrom};
@@ -9,8 +9,8 @@ use std::rc::Rc;
 use zip::ZipArchive;
 use zip::result::ZipError;
 
-/// Largest table of contents, in bytes: the library keeps it in memory.
-const MAX_DIRECTORY: u64 = 12 * 1024 * 1024;
+/// Largest table of contents, in bytes: the library keeps it in memory. This is enough for 150,000 files.
+const MAX_DIRECTORY: u64 = 32 * 1024 * 1024;
 /// Longest target of a symbolic link, in bytes.
 const MAX_LINK: u64 = 4096;
 
@@ -43,15 +43,34 @@ impl<R: Seek> Seek for Budgeted<R> {
     }
 }
 
-/// Adds every entry of a zip to the bundle.
-pub(super) fn read(file: &File, target: &mut BundleTarget<'_>) -> Result<(), ArchiveRefusal> {
+/// Reads the table of contents.
+fn open(file: &File) -> Result<ZipArchive<impl Read + Seek>, ArchiveRefusal> {
     let left = Rc::new(Cell::new(Some(MAX_DIRECTORY)));
     let reader = Budgeted { inner: BufReader::new(file), left: Rc::clone(&left) };
-    let mut archive = ZipArchive::new(reader).map_err(refusal)?;
+    let archive = ZipArchive::new(reader).map_err(refusal)?;
     left.set(None);
     if archive.has_duplicate_names() {
         return Err(ArchiveRefusal::path(b"", "comes twice: the table of contents names a file more than once"));
     }
+    Ok(archive)
+}
+
+/// Adds the files of a conda package to the bundle: they are in its member `pkg-NAME.tar.zst`. Placeholders for the
+/// prefix stay as they are, and no script of the package is run.
+pub(super) fn read_conda(file: &File, target: &mut BundleTarget<'_>) -> Result<(), ArchiveRefusal> {
+    let mut archive = open(file)?;
+    let has_files = |name: &[u8]| name.starts_with(b"pkg-") && name.ends_with(b".tar.zst");
+    let Some(index) = archive.file_names_raw().position(has_files) else {
+        return Err(ArchiveRefusal::Damaged("the package has no pkg-*.tar.zst".to_owned()));
+    };
+    let member = archive.by_index(index).map_err(refusal)?;
+    let limit = target.limits().stream;
+    tar::read(stream::tar_stream(member, limit)?, target)
+}
+
+/// Adds every entry of a zip to the bundle.
+pub(super) fn read(file: &File, target: &mut BundleTarget<'_>) -> Result<(), ArchiveRefusal> {
+    let mut archive = open(file)?;
     for index in 0..archive.len() {
         let mut entry = archive.by_index(index).map_err(refusal)?;
         let raw = entry.name_raw().to_vec();

@@ -1,5 +1,8 @@
 //! Crafted archives: each way out of a bundle, each limit, and the same bytes for the same contents.
 
+mod layouts;
+mod zstd;
+
 use super::{ArchiveRefusal, BundleLayout, BundleLimits, FetchedFile, pack};
 use std::fs::File;
 use std::io::{Cursor, Read as _, Seek as _, Write as _};
@@ -83,6 +86,10 @@ impl Tar {
 
     fn link(self, name: &str, target: &str) -> Self {
         self.add(name, EntryType::Symlink, 0o777, target, b"")
+    }
+
+    fn hard_link(self, name: &str, target: &str) -> Self {
+        self.add(name, EntryType::Link, 0o644, target, b"")
     }
 
     fn done(self) -> Vec<u8> {
@@ -227,9 +234,11 @@ fn no_entry_of_a_tar_escapes() {
         ("below a file", Tar::new().file("d", b"").file("d/x", b""), "below something that is not a folder"),
         ("a file over a folder", Tar::new().file("d/x", b"").file("d", b""), "comes twice"),
         ("twice", Tar::new().file("x", b"1").file("./x", b"2"), "comes twice"),
-        ("case", Tar::new().file("readme", b"1").file("README", b"2"), "upper and lower case"),
-        ("case of a folder", Tar::new().file("Lib/a", b"1").file("LIB/b", b"2"), "upper and lower case"),
-        ("hard link", Tar::new().file("x", b"").add("y", EntryType::Link, 0o644, "x", b""), "a hard link"),
+        ("through a link in other case", Tar::new().link("a/D", "..").file("A/d/x", b""), "upper and lower case"),
+        ("hard link up", Tar::new().file("x", b"").hard_link("y", "../x"), "not an earlier file"),
+        ("absolute hard link", Tar::new().file("x", b"").hard_link("y", "/x"), "not an earlier file"),
+        ("hard link to a link", Tar::new().link("d/l", "..").hard_link("y", "d/l"), "not an earlier file"),
+        ("hard link over a file", Tar::new().file("x", b"").file("y", b"").hard_link("y", "x"), "comes twice"),
         ("device", Tar::new().add("dev", EntryType::Char, 0o644, "", b""), "a device"),
         ("pipe", Tar::new().add("pipe", EntryType::Fifo, 0o644, "", b""), "a named pipe"),
         ("sparse", Tar::new().add("s", EntryType::GNUSparse, 0o644, "", b""), "a sparse file"),
@@ -251,7 +260,7 @@ fn no_entry_of_a_zip_escapes() {
         (one("a/../../b"), "'..'"),
         (replaced(zip_of(&[("a", 0o644, b"1"), ("b", 0o644, b"2")]), "b", "a"), "comes twice"),
         (zip_of(&[("l", 0o120_777, b"../x")]), "leads out"),
-        (zip_of(&[("A.txt", 0o644, b""), ("a.txt", 0o644, b"")]), "upper and lower case"),
+        (zip_of(&[("A", 0o120_777, b"b"), ("a/x", 0o644, b"")]), "upper and lower case"),
     ] {
         let refusal = plain("a.zip", &bytes).expect_err(why).to_string();
         assert!(refusal.contains(why), "{refusal}");
@@ -297,6 +306,8 @@ fn size_number_and_growth_have_limits() {
     assert!(refusal("bomb.zip", &zip_of(&[("x", 0o644, &zeros)]), "").contains("compression bomb"));
     assert!(refusal("bomb.tar.gz", &gzip(&Tar::new().file("x", &zeros).done()), "").contains("compression bomb"));
     assert!(refusal("bomb.tar.xz", &xz(&Tar::new().file("x", &zeros).done()), "").contains("compression bomb"));
+    let copies = (0..8).fold(Tar::new().file("x", &zeros[..1 << 20]), |tar, n| tar.hard_link(&format!("l{n}"), "x"));
+    assert!(refusal("copies.tar", &copies.done(), "").contains("unpacked bytes"), "hard links count as copies");
     let large = vec![0u8; 5 << 20];
     assert!(refusal("large.tar", &Tar::new().file("x", &large).done(), "").contains("unpacked bytes"));
     let beside = gzip(&Tar::new().file("other/x", &vec![0u8; 9 << 20]).file("top/a", b"").done());
@@ -340,10 +351,7 @@ fn damaged_and_unsupported_archives_are_refused() {
         "a wrong checksum at the end is seen"
     );
     assert!(matches!(plain("a.tar.gz", &gzip(b"no tar")), Err(ArchiveRefusal::Damaged(_))));
-    assert!(matches!(
-        plain("a.deb", &deb("data.tar.zst", &[0x28, 0xb5, 0x2f, 0xfd, 0])),
-        Err(ArchiveRefusal::Unsupported { .. })
-    ));
+    assert!(matches!(plain("a.deb", &deb("data.tar.bz2", b"BZh9")), Err(ArchiveRefusal::Unsupported { .. })));
     assert!(matches!(plain("a.deb", &deb("other", b"")), Err(ArchiveRefusal::Damaged(_))));
     assert!(matches!(plain("a.deb", b"!<arch>\nshort"), Err(ArchiveRefusal::Damaged(_))));
     assert!(plain("empty.tar", &Tar::new().add("d/", EntryType::Directory, 0o755, "", b"").done()).is_ok());

@@ -74,9 +74,10 @@ pub(crate) async fn lock(common: &CommonFlags, flags: &LockFlags, terminal: &Ter
         Err(LockError::Unobtainable { locked, missing }) => (locked, missing),
         Err(error) => return Err(CliError::new(error.to_string())),
     };
-    // A refresh that finds nothing leaves the entry as it was.
-    let earlier = missing.iter().filter_map(|artifact| existing.artifacts.get_key_value(&artifact.key));
-    lock.artifacts.extend(earlier.map(|(key, locked)| (key.clone(), locked.clone())));
+    if !missing.is_empty() {
+        // No entry is lost by a refresh that finds nothing, nor one that the missing software may require.
+        lock.artifacts = existing.artifacts.clone().into_iter().chain(lock.artifacts).collect();
+    }
     if is_new && missing.is_empty() && !flags.replace {
         let platform = platform_without_secrets(&loaded, &lock, &sources)?;
         lost_lock::compare_with_hosts(common, &platform, terminal).await?;

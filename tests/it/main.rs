@@ -77,6 +77,7 @@ mod scheduler;
 mod schemas;
 mod search_clients;
 mod secret_files;
+mod software;
 mod ssh_host;
 mod stand_ins;
 mod taken_over;

@@ -67,7 +67,8 @@ impl LiveConnections {
             } else {
                 let local = Arc::new(Local);
                 transports.insert(name.clone(), local.clone());
-                hosts.insert(name.clone(), Arc::new(RemoteHost::new(name.clone(), local, bundles.clone())));
+                let machine = RemoteHost::new(name.clone(), local, bundles.clone());
+                hosts.insert(name.clone(), Arc::new(machine.supplied_by(Arc::clone(&courier))));
             }
         }
         let tunnels = Arc::new(Tunnels::new(transports));

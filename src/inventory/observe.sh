@@ -50,20 +50,25 @@ place() {
     [ -w "${at:-/}" ] || say "closed ${at:-/}"
 }
 
-# listing FOLDER…: sets $told to the manifest of software folders: name and kind of each folder, for other entries also
-# size, times and inode. Without GNU's find, stat prints the same facts in another form. The order is that of the file
-# system, which stays the same as long as nothing changes.
+# listing FOLDER: prints the manifest of a software folder: name and kind of each folder, for other entries also size,
+# times and inode. Without GNU's find, stat prints the same facts in another form. The order is that of the file system,
+# which stays the same as long as nothing changes.
 listing() {
-    told=$(find "$@" -type d -printf '%p %y%m\n' -o -printf '%p %y%m %s %T@ %C@ %i\n' 2>/dev/null) || :
-    [ -n "$told" ] || told=$(find "$@" -type d -exec stat -c '%n %f' {} + -o -exec stat -c '%n %f %s %y %z %i' {} + 2>/dev/null) || :
-}
+    if find "$1" -prune -printf ''; then
+        find "$1" -type d -printf '%p %y%m\n' -o -printf '%p %y%m %s %T@ %C@ %i\n' || :
+    else
+        find "$1" -type d -exec stat -c '%n %f' {} + -o -exec stat -c '%n %f %s %y %z %i' {} + || :
+    fi
+} 2>/dev/null
 contents() {
-    told=$({ find "$@" -type f -exec sha256sum {} + ; find "$@" ! -type f -exec stat -c '%n %f' {} + ; } 2>/dev/null) || :
-}
+    find "$1" -type f -exec sha256sum {} + || :
+    find "$1" ! -type f -exec stat -c '%n %f' {} + || :
+} 2>/dev/null
 
 # software LISTING SUFFIX: prints the software folders, and sets $untouched to conditions for find, by which `files`
 # checks with times alone that nothing has changed. The manifest begins with its own inode and time: nothing in the
 # folder may have a later change time, and the manifest must be the same file, with a time that is not in the future.
+# For large software a number follows: find looks at that many levels of the folder.
 software() {
     listing=$1 suffix=$2 names= untouched= touched=
     say '[software]'
@@ -72,32 +77,31 @@ software() {
         case $name in *[!A-Za-z0-9._+-]*) continue ;; esac
         [ -d "$folder" ] && [ ! -L "$folder" ] || continue
         say "$name"
-        names="$names $name" word= inode= time=
-        { IFS=' ' read -r word inode time || :; } 2>/dev/null <"$folder.manifest"
+        names="$names $name" word= inode= time= levels=
+        { IFS=' ' read -r word inode time levels || :; } 2>/dev/null <"$folder.manifest"
         case $inode$time in '' | *[!0-9.@]*) word= ;; esac
         [ "$word$suffix" = manifest.manifest ] || touched=yes
         untouched="$untouched -path $folder.manifest ( ! -inum $inode -o -newermt now ) -printf touched\\n"
         untouched="$untouched -o -path $folder/* -newerct $time -printf touched\\n"
         untouched="$untouched -o -path $folder -newermt $time -printf touched\\n -o"
+        case $levels in [0-9] | [1-9][0-9]) ;; *) continue ;; esac
+        while [ "$levels" -gt 0 ]; do folder="$folder/*" levels=$((levels - 1)); done
+        untouched="$untouched -path $folder -prune -o"
     done
 }
 
-# damaged: if anything was changed, prints the differences between each folder and its manifest
+# recorded NAME: prints the manifest of a software folder, without its first line of inode and time
+recorded() { grep -v '^manifest ' "$1$suffix" 2>/dev/null; }
+
+# damaged: if anything was changed, prints the differences between each folder and its manifest. Manifests can have
+# tens of megabytes, so they go through pipes.
 damaged() {
     [ -n "$touched" ] && [ -n "$names" ] && cd software || return 0
-    # First all folders at once; single folders only after a difference.
-    manifests=
-    for name in $names; do manifests="$manifests $name$suffix"; done
-    $listing $names
-    [ "$told" != "$(grep -hv '^manifest ' $manifests 2>/dev/null)" ] || names=
     for name in $names; do
-        $listing "$name"
-        have=$(printf '%s\n' "$told" | sort)
-        want=$(grep -hv '^manifest ' "$name$suffix" 2>/dev/null | sort)
-        [ "$have" = "$want" ] && continue
-        say "[damaged $name]"
-        flush
-        printf '%s\n%s\n' "$have" "$want" | sort | uniq -u | head -c 4096 | od -An -v -tx1
+        [ "$($listing "$name" | sha256sum)" != "$(recorded "$name" | sha256sum)" ] || continue
+        # The same lines in another order are no difference. If sort has no room, the folder counts as damaged.
+        told=$({ $listing "$name"; recorded "$name"; } | { sort || echo unsorted; } | uniq -u | head -c 4096 | od -An -v -tx1)
+        [ -z "$told" ] || say "[damaged $name]$nl$told"
     done
     cd ..
 }

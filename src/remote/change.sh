@@ -80,18 +80,30 @@ unpack() {
     printf '%s\n' "$3" >>".tmp-$1/$1.parts"
 }
 
+# is_large FOLDER OPTION…: whether find sees more entries than every plan can look at. Each costs 5 microseconds, and a
+# read of the disk if the kernel has forgotten it.
+is_large() { [ "$(find "$@" 2>/dev/null | head -n 5001 | wc -l)" -gt 5000 ]; }
+
+# upper_levels FOLDER: prints how many levels of a large folder every plan can look at
+upper_levels() {
+    levels=0
+    until is_large "$1" -maxdepth $((levels + 1)); do levels=$((levels + 1)); done
+    echo "$levels"
+}
+
 # finish NAME: writes the manifest and moves the folder to its place. A process that runs from a replaced folder keeps
 # its open files.
 finish() {
     cd ".tmp-$1"
     is_root && chown -hR 0:0 -- "$1"
     chmod -R u+rwX,go+rX,go-w -- "$1"
-    listing "$1"
     # Its own inode and time, for the quick comparison by times. That needs GNU's find; others leave the fields empty.
     : >"$1.manifest"
-    printf '%s\n%s\n' "manifest $(find "$1.manifest" -printf '%i @%T@' 2>/dev/null)" "$told" >"$1.manifest"
-    contents "$1"
-    printf '%s\n' "$told" >"$1.sha256"
+    stamp=$(find "$1.manifest" -printf '%i @%T@' 2>/dev/null) || :
+    [ -z "$stamp" ] || ! is_large "$1" || stamp="$stamp $(upper_levels "$1")"
+    # cat reports a full disk; the two functions ignore errors.
+    { printf '%s\n' "manifest $stamp" && listing "$1"; } | cat >"$1.manifest"
+    contents "$1" | cat >"$1.sha256"
     cd ..
     settle_all ".tmp-$1"
     rm -rf -- ".tmp-old-$1"

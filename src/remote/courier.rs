@@ -4,9 +4,28 @@ use super::spread::{Sender, Spread};
 use super::ssh::Passed;
 use super::{FileUpload, Ssh, Transport, TransportError};
 use crate::inventory::HostObservation;
-use crate::model::{Digest, HostName};
+use crate::model::{Bundle, Digest, HostName};
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
+
+/// Finds bundles on the controller.
+pub trait BundleSource: Send + Sync + 'static {
+    /// The file of a bundle.
+    ///
+    /// # Errors
+    /// When the controller does not have it; the text says what to do.
+    fn path(&self, part: &Bundle) -> Result<PathBuf, String>;
+}
+
+impl<F> BundleSource for F
+where
+    F: Fn(&Bundle) -> Result<PathBuf, String> + Send + Sync + 'static,
+{
+    fn path(&self, part: &Bundle) -> Result<PathBuf, String> {
+        self(part)
+    }
+}
 
 /// A host that can send its artifacts to others.
 #[derive(Debug)]
@@ -22,6 +41,8 @@ pub struct Courier {
     spread: Spread,
     peers: BTreeMap<HostName, Peer>,
     without_client: Mutex<BTreeSet<HostName>>,
+    /// The bundles that were found on this machine, by file name.
+    found: tokio::sync::Mutex<BTreeMap<String, PathBuf>>,
 }
 
 impl Courier {
@@ -44,6 +65,21 @@ impl Courier {
                 self.spread.has(host, digest);
             }
         }
+    }
+
+    /// The file of a bundle on this machine. Finding it reads all of it, or makes it again. So that is done once for all
+    /// hosts, for one bundle at a time, and not on a thread that serves connections.
+    pub(super) async fn find(&self, source: &Arc<dyn BundleSource>, part: &Bundle) -> Result<PathBuf, String> {
+        let mut found = self.found.lock().await;
+        let name = part.file_name();
+        if let Some(path) = found.get(&name).filter(|path| path.exists()) {
+            return Ok(path.clone());
+        }
+        let (source, part) = (Arc::clone(source), part.clone());
+        let path =
+            tokio::task::spawn_blocking(move || source.path(&part)).await.map_err(|error| error.to_string())??;
+        found.insert(name, path.clone());
+        Ok(path)
     }
 
     fn sends(&self, host: &HostName) -> bool {
@@ -99,5 +135,29 @@ impl Courier {
                 }
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Arc, Bundle, BundleSource, Courier, Digest};
+    use std::sync::atomic::{AtomicUsize, Ordering};
+
+    #[tokio::test]
+    async fn a_bundle_is_found_once_for_all_hosts_and_again_after_it_was_deleted() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let (file, searches) = (folder.path().join("a.tar"), Arc::new(AtomicUsize::new(0)));
+        let (made, counted) = (file.clone(), Arc::clone(&searches));
+        let source: Arc<dyn BundleSource> = Arc::new(move |_: &Bundle| {
+            counted.fetch_add(1, Ordering::Relaxed);
+            std::fs::write(&made, "").map(|()| made.clone()).map_err(|error| error.to_string())
+        });
+        let part = Bundle { bundle: Digest::of(b""), name: "a".to_owned(), size: 0, into: String::new() };
+        let courier = Courier::default();
+        let found = tokio::join!(courier.find(&source, &part), courier.find(&source, &part));
+        assert_eq!(found, (Ok(file.clone()), Ok(file.clone())));
+        assert_eq!(searches.load(Ordering::Relaxed), 1);
+        std::fs::remove_file(&file).expect("removed");
+        assert!(courier.find(&source, &part).await.expect("made again").exists());
     }
 }

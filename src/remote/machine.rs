@@ -1,18 +1,16 @@
 //! [`RemoteHost`]: every observation and every operation is one request over a transport.
 
 use super::calls::{Calls, prefix_of};
-use super::{Courier, Endpoint, Output, Script, ScriptLimits, Transport, TransportError};
+use super::{BundleSource, Courier, Endpoint, Output, Script, ScriptLimits, Transport, TransportError};
 use crate::desired::{DesiredHost, DesiredJob, Instance};
 use crate::history::JournalText;
 use crate::host::{
     Claim, FailureKind, Host, HostError, JobEnd, LockGuard, ObservationRequest, Op, ProcessState, WantedJournals,
 };
 use crate::inventory::{ANSWER_LIMIT, FoundProcess, HostObservation, parse, parse_seek, printable, request};
-use crate::model::Bundle;
 use crate::model::{HostName, RoleId, sh_quote};
 use crate::supervisor::{DialSocket, SocketStream, SupervisorError};
 use async_trait::async_trait;
-use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -29,24 +27,6 @@ pub(super) const CHANGE: &str = concat!(
     include_str!("users.sh"),
     include_str!("moves.sh")
 );
-
-/// Finds bundles on the controller.
-pub trait BundleSource: Send + Sync + 'static {
-    /// The file of a bundle.
-    ///
-    /// # Errors
-    /// When the controller does not have it; the text says what to do.
-    fn path(&self, part: &Bundle) -> Result<PathBuf, String>;
-}
-
-impl<F> BundleSource for F
-where
-    F: Fn(&Bundle) -> Result<PathBuf, String> + Send + Sync + 'static,
-{
-    fn path(&self, part: &Bundle) -> Result<PathBuf, String> {
-        self(part)
-    }
-}
 
 /// A host behind a transport.
 pub struct RemoteHost<T> {

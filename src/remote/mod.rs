@@ -27,10 +27,10 @@ mod systemd;
 mod tests;
 mod transport;
 
-pub use courier::Courier;
+pub use courier::{BundleSource, Courier};
 pub use description::{NoDescription, find_prefix, read_description};
 pub use local::Local;
-pub use machine::{BundleSource, RemoteHost};
+pub use machine::RemoteHost;
 pub use rate::Rate;
 pub use ssh::{Passed, RECOVERED_KEYS, SettingsError, Ssh, SshHosts};
 pub use transport::{

@@ -73,7 +73,7 @@ impl<T: Transport> RemoteHost<T> {
         let complete = String::from_utf8_lossy(&complete);
         let complete: BTreeSet<&str> = complete.lines().collect();
         for part in software.parts.iter().filter(|part| !complete.contains(part.file_name().as_str())) {
-            let (from, missing) = match self.bundles.path(part) {
+            let (from, missing) = match self.courier.find(&self.bundles, part).await {
                 Ok(from) => (from, None),
                 Err(why) => (PathBuf::new(), Some(why)),
             };

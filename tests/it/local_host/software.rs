@@ -53,3 +53,32 @@ async fn every_change_of_software_is_found() {
     assert!(matches!(seen.software[&thing.folder], SoftwareObservation::Damaged(_)), "without a manifest");
     assert_eq!(lab.look(&[], true).await.software[&thing.folder], SoftwareObservation::Intact);
 }
+
+#[tokio::test]
+async fn a_plan_looks_at_the_upper_levels_of_large_software_and_verify_at_all() {
+    let mut lab = Lab::new("large");
+    let deep: Vec<String> = (0..5000).map(|number| format!("lib/many/{number}")).collect();
+    let files: Vec<_> = deep.iter().map(String::as_str).chain(["bin/run"]).map(|path| (path, 0o644, "")).collect();
+    let large = lab.software("large-1.0-0123456789ab", &files);
+    lab.prepare(&[], &[]).await.expect("prepared");
+    lab.run(Op::Fetch { host: Arc::clone(&lab.host), software: Arc::clone(&large) }).await.expect("fetched");
+    let assemble = async || {
+        lab.run(Op::Assemble { host: Arc::clone(&lab.host), software: Arc::clone(&large) }).await.expect("assembled")
+    };
+    let write = |path: &str| std::fs::write(lab.path("software").join(&large.folder).join(path), "x").expect("written");
+    let seen = async |verify| lab.look(&[], verify).await.software[&large.folder].clone();
+    let damaged = |paths: &[&str]| SoftwareObservation::Damaged(paths.iter().map(|path| (*path).to_owned()).collect());
+
+    assemble().await;
+    assert_eq!(seen(true).await, SoftwareObservation::Intact);
+    write("lib/many/7");
+    assert_eq!(seen(false).await, SoftwareObservation::Intact, "a plan does not look at the third level");
+    assert_eq!(seen(true).await, damaged(&["lib/many/7"]));
+    write("bin/run");
+    assert_eq!(seen(false).await, damaged(&["bin/run", "lib/many/7"]), "after one change everything is compared");
+
+    assemble().await;
+    assert_eq!(seen(false).await, SoftwareObservation::Intact);
+    write("lib/many/new");
+    assert_eq!(seen(false).await, damaged(&["lib/many/new"]), "its folder is on the second level");
+}

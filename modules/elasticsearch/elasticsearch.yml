@@ -1,6 +1,6 @@
 # {{ instance.name }}: written by es_cluster, edits by hand are drift.
 cluster.name: {{ cluster_name or cluster.name }}
-node.name: "{{ instance.name }}"
+node.name: "{{ own_name }}"
 {%- if version_at_least(version, "7.9.0") %}
 node.roles: {{ node_roles }}
 {%- else %}
@@ -30,7 +30,7 @@ discovery.{{ "seed_hosts" if version_at_least(version, "7.0.0") else "zen.ping.u
 {%- if version_below(version, "7.0.0") %}
 discovery.zen.minimum_master_nodes: {{ masters.count // 2 + 1 }}
 {%- endif %}
-cluster.routing.allocation.same_shard.host: true
+cluster.routing.allocation.same_shard.host: {{ same_shard_host }}
 {%- if max_shards_per_node is not none and version_at_least(version, "6.7.0") %}
 cluster.max_shards_per_node: {{ max_shards_per_node }}
 {%- endif %}

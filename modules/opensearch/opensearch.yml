@@ -1,6 +1,6 @@
 # {{ instance.name }}: written by es_cluster, edits by hand are drift.
 cluster.name: {{ cluster_name or cluster.name }}
-node.name: "{{ instance.name }}"
+node.name: "{{ own_name }}"
 node.roles: {{ node_roles | each(vendors_word) | unique | list }}
 {%- for key, value in (attr or {}) | items %}
 {{ "node.attr." ~ key }}: {{ value | string }}
@@ -15,7 +15,7 @@ discovery.seed_hosts:
 {%- for node in voters %}
   - "{{ node.address | url_host }}:{{ node.transport_port }}"
 {%- endfor %}
-cluster.routing.allocation.same_shard.host: true
+cluster.routing.allocation.same_shard.host: {{ same_shard_host }}
 {%- if max_shards_per_node is not none %}
 cluster.max_shards_per_node: {{ max_shards_per_node }}
 {%- endif %}

@@ -7,8 +7,8 @@ use super::java::OptionSorter;
 use super::notes::AdoptionNotes;
 use super::{ports, software, starter, todos};
 use crate::import::{
-    Carried, CarriedFile, ListedMember, carry_settings, is_folder, list_line, members, param_line, quoted, takes_ids,
-    with_words,
+    Carried, CarriedFile, FileHost, ListedMember, carry_settings, is_folder, list_line, members, param_line, quoted,
+    takes_ids, with_words,
 };
 use crate::inventory::{FoundProcess, printable, single_settings, unfit};
 use crate::model::{Cluster, FileFormat, HostName, HostSpec, Module, ModuleName, Name, ParamType, Version};
@@ -148,8 +148,13 @@ impl<'m> HostReader<'_, 'm> {
                 .add(format!("{path}: {} has no `import`, so these settings are missing here", module.name.value));
             return Carried::default();
         };
-        let (started_in, address) = (Some(installation.found.cwd.as_str()), Some(self.host.address.as_str()));
-        let source = CarriedFile { path, module, import, present: None, started_in, address, version };
+        let started_in = Some(installation.found.cwd.as_str());
+        let host = FileHost {
+            name: Some(self.host.name.as_str()),
+            address: Some(self.host.address.as_str()),
+            machine: installation.found.environment.get("HOSTNAME").map(String::as_str),
+        };
+        let source = CarriedFile { path, module, import, present: None, started_in, host, version };
         let mut carried =
             carry_settings(&source, settings.clone(), installation.format, &mut self.attachments.in_settings);
         carried.notes.drain(..).for_each(|note| self.notes.add(note));

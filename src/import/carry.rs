@@ -1,6 +1,6 @@
 //! A service's own file → parameters, free configuration, declared secrets, comments.
 
-use super::derived::{self, FileScope};
+use super::derived::{self, FileHost, FileScope};
 use super::folders::data_line;
 use super::free_values::{FreeValues, SECRET};
 use super::in_effect::{InEffect, SettingsByKey, has_setting, in_effect, single_setting};
@@ -42,8 +42,7 @@ pub(crate) struct CarriedFile<'s> {
     pub(crate) present: Option<&'s BTreeSet<&'s str>>,
     /// The folder in which the process was started. Relative paths are below it.
     pub(crate) started_in: Option<&'s str>,
-    /// The address of its host, if that is known.
-    pub(crate) address: Option<&'s str>,
+    pub(crate) host: FileHost<'s>,
     /// The version of the software that reads it, if that is known.
     pub(crate) version: Option<&'s Version>,
 }
@@ -121,9 +120,9 @@ impl SettingsReader<'_, '_> {
 
     /// Adds the lines of `derive`, and takes their settings out of `said`.
     fn add_derived(&mut self, said: &mut SettingsByKey, scope: FileScope) {
-        let CarriedFile { path, module, import, address, version, .. } = *self.source;
+        let CarriedFile { path, module, import, host, version, .. } = *self.source;
         let version = version.or(module.release.tested.first());
-        let names = derived::names_for(said, import, address.unwrap_or_default(), scope, version);
+        let names = derived::names_for(said, import, host, scope, version);
         for derived in &import.derived {
             match derived::lines(derived, said, &names) {
                 Ok(lines) => {

@@ -1,6 +1,6 @@
 //! Compares the settings that take effect in a hand-made file with those in the file that replaces it.
 
-use super::derived::{FileScope, names_for};
+use super::derived::{FileHost, FileScope, names_for};
 use super::folders::names_data;
 use super::in_effect::{SettingsByKey, has_setting, in_effect, single_setting};
 use super::params::{in_our_numbers, param_line};
@@ -103,7 +103,8 @@ impl<'m> ValueReader<'m> {
     /// The values by a name that all keys of a setting share.
     fn values(&self, written: Vec<Setting>) -> BTreeMap<String, EffectiveValue<'m>> {
         let mut settings = in_effect(self.module, self.import, written).settings;
-        let context = names_for(&settings, self.import, self.address, FileScope::OneHost, Some(&self.instance.version));
+        let host = FileHost { name: Some(self.instance.id.host.as_str()), address: Some(self.address), machine: None };
+        let context = names_for(&settings, self.import, host, FileScope::OneHost, Some(&self.instance.version));
         let mut values = BTreeMap::new();
         for effective in &self.import.effective {
             values.extend(computed(effective, &settings, &context).map(|value| (value.key.clone(), value)));

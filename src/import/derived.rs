@@ -18,6 +18,16 @@ pub(super) enum FileScope {
     SeveralHosts,
 }
 
+/// The host that a file was written for, as far as it is known.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct FileHost<'h> {
+    /// Its name in `cluster.kdl`.
+    pub(crate) name: Option<&'h str>,
+    pub(crate) address: Option<&'h str>,
+    /// The name that the machine gives itself.
+    pub(crate) machine: Option<&'h str>,
+}
+
 /// What a module makes of some settings.
 #[derive(Default)]
 pub(super) struct RoleLines {
@@ -26,29 +36,39 @@ pub(super) struct RoleLines {
     pub(super) notes: Vec<String>,
 }
 
-/// The names in `derive` and `effective`. `address` is that of the file's host, or empty. Secrets are left out.
+/// The names in `derive` and `effective`. Secrets are left out.
 pub(super) fn names_for(
     settings: &SettingsByKey,
     import: &ImportSpec,
-    address: &str,
+    host: FileHost<'_>,
     scope: FileScope,
     version: Option<&Version>,
 ) -> Value {
-    // The texts stand in lines of KDL, and their author must not write lines of their own.
-    let plain = |c: char| if c.is_control() || matches!(c, '"' | '\\' | '{' | '}' | ';' | '#') { '?' } else { c };
     let mut texts = Map::new();
     for (key, all) in settings {
         let text = all.last().map(|setting| words(&setting.value).join(",")).unwrap_or_default();
         if !is_secret(import, key, &text) {
-            texts.insert(key.clone(), text.trim().chars().map(plain).collect::<String>().into());
+            let parts: Vec<String> = text.trim().split("${HOSTNAME}").map(plain).collect();
+            texts.insert(key.clone(), parts.join("{host}").into());
         }
     }
+    let address = host.address.unwrap_or_default();
     json!({
         "settings": texts,
         "address": address,
-        "host": { "address": address, "shares_file": scope == FileScope::SeveralHosts },
+        "host": {
+            "name": host.name.unwrap_or_default(),
+            "address": address,
+            "machine": plain(host.machine.unwrap_or_default()),
+            "shares_file": scope == FileScope::SeveralHosts,
+        },
         "version": version.map_or("0", Version::as_str),
     })
+}
+
+/// The texts stand in lines of KDL, and their author must not write lines of their own.
+fn plain(text: &str) -> String {
+    text.replace(|c: char| c.is_control() || matches!(c, '"' | '\\' | '{' | '}' | ';' | '#'), "?")
 }
 
 /// Takes the settings of a `derive` out of `settings`, and makes its lines. The error says why they can't be read.

@@ -1,7 +1,7 @@
 //! Which files of a hand-made folder belong to a role and its hosts, and the role that they become.
 
 use super::carry::{Carried, CarriedFile, parsed, read};
-use super::derived::FileScope;
+use super::derived::{FileHost, FileScope};
 use super::folder::ConfigFolder;
 use super::ids;
 use super::line_file::LineFile;
@@ -125,8 +125,9 @@ impl<'l> ImportFiles<'l> {
         file: &ServiceFile<'h>,
     ) -> Vec<(&'h HostName, Carried)> {
         let ListedRole { module, import, version, .. } = listed;
-        let (address, present) = (file.origin.map(HostName::as_str), Some(self.present));
-        let source = CarriedFile { path: &file.path, module, import, present, started_in: None, address, version };
+        let (name, present) = (file.origin.map(HostName::as_str), Some(self.present));
+        let host = FileHost { name, address: name, machine: None };
+        let source = CarriedFile { path: &file.path, module, import, present, started_in: None, host, version };
         let scope = if file.hosts.len() > 1 { FileScope::SeveralHosts } else { FileScope::OneHost };
         let mut common = file.settings.clone();
         if let Some(settings) = common.as_mut().filter(|_| scope == FileScope::SeveralHosts) {

@@ -31,6 +31,7 @@ use crate::layout;
 use crate::model::{HostName, Module, Name, ParamType, Value};
 pub(crate) use carry::{Carried, CarriedFile, carry_settings};
 pub use crontab::is_crontab;
+pub(crate) use derived::FileHost;
 use files::{ImportFiles, ListedRole, add_new};
 pub use folder::ConfigFolder;
 pub(crate) use ids::{GivenId, Ids, ListedMember, members, takes_ids};

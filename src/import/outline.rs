@@ -1,4 +1,4 @@
-//! The places of roles and of their `config` keys in a written `cluster.kdl`, and changes at these places.
+//! The places of roles, their lines and their `config` keys in a written `cluster.kdl`, and changes at these places.
 
 use super::written::comment;
 use crate::diag::{Code, SourceId};
@@ -14,6 +14,8 @@ pub(super) struct WrittenRole {
     pub(super) place: Range<usize>,
     /// The keys of its `config`, also those for single hosts.
     pub(super) keys: Vec<(String, Range<usize>)>,
+    /// Its other nodes with their offsets, also those for single hosts.
+    pub(super) lines: Vec<(String, usize)>,
 }
 
 impl WrittenRole {
@@ -32,6 +34,7 @@ pub(super) fn roles(text: &str) -> Vec<WrittenRole> {
         label: node.get(0).and_then(|label| label.as_string()).map(str::to_owned),
         place: place(node),
         keys: config_keys(node),
+        lines: lines(node),
     };
     sections.flat_map(KdlNode::iter_children).map(role).collect()
 }
@@ -41,6 +44,14 @@ fn config_keys(block: &KdlNode) -> Vec<(String, Range<usize>)> {
         "config" => child.iter_children().map(|key| (key.name().value().to_owned(), place(key))).collect(),
         "on" => config_keys(child),
         _ => Vec::new(),
+    };
+    block.iter_children().flat_map(of_child).collect()
+}
+
+fn lines(block: &KdlNode) -> Vec<(String, usize)> {
+    let of_child = |child: &KdlNode| match child.name().value() {
+        "on" => lines(child),
+        name => vec![(name.to_owned(), place(child).start)],
     };
     block.iter_children().flat_map(of_child).collect()
 }

@@ -52,14 +52,24 @@ pub(crate) fn reviewed(mut text: String, originals: &[OriginalFile], validator: 
 /// Why a role has no TODOs for its settings.
 const NOT_COMPARED: &str = "its settings were not compared with those that es_cluster would write: check each of them";
 
-/// Leaves out the key that a mistake is about, or all roles of its module. Returns whether there are any.
+/// Leaves out the key or the optional parameter that a mistake is about, or all roles of its module. Returns whether there are any.
 fn leave_out(mistake: &Invalid, roles: &[WrittenRole], is_compared: bool, remarks: &mut Remarks) -> bool {
     let is_in = |place: &std::ops::Range<usize>| mistake.offset.is_some_and(|offset| place.contains(&offset));
     if let Some((key, place)) = roles.iter().flat_map(|role| &role.keys).find(|(_, place)| is_in(place)) {
         remarks.leave_out(place.start, format!("{key} is left out: {}", mistake.why));
         return true;
     }
-    let of_place = roles.iter().find(|role| is_in(&role.place)).map(|role| role.module.as_str());
+    let role = roles.iter().find(|role| is_in(&role.place));
+    if let Some((role, param)) = role.zip(mistake.optional.as_ref()) {
+        let lines: Vec<_> = role.lines.iter().filter(|(name, _)| name == param.as_str()).collect();
+        for (_, offset) in &lines {
+            remarks.leave_out(*offset, format!("{param} is left out: {}", mistake.why));
+        }
+        if !lines.is_empty() {
+            return true;
+        }
+    }
+    let of_place = role.map(|role| role.module.as_str());
     let module = of_place.or_else(|| mistake.module.as_ref().map(ModuleName::as_str));
     // A part of a service must not be applied alone.
     let refused: Vec<&WrittenRole> = roles.iter().filter(|role| Some(role.module.as_str()) == module).collect();

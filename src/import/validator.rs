@@ -1,10 +1,10 @@
 //! Reads a `cluster.kdl` that is not written yet, as `esplan validate` would.
 
 use crate::config::{Files, KnownModules, Loaded};
-use crate::desired::{self, Instance, Logins};
+use crate::desired::{self, Instance, Logins, ModuleObjection, Platform};
 use crate::diag::{Diag, Sources, Span};
 use crate::lock::made_up_lock;
-use crate::model::{Digest, ModuleName, Secret};
+use crate::model::{Digest, ModuleName, Name, Secret};
 use crate::plan;
 use indexmap::IndexMap;
 
@@ -28,6 +28,8 @@ pub(super) struct Invalid {
     pub(super) offset: Option<usize>,
     /// The module whose roles are refused, if the place is in no role.
     pub(super) module: Option<ModuleName>,
+    /// The parameter that it is about, if the role can do without it.
+    pub(super) optional: Option<Name>,
 }
 
 impl Validator<'_> {
@@ -46,13 +48,19 @@ impl Validator<'_> {
         let objections = platform.iter().flat_map(|platform| &platform.objections);
         for (objection, places) in objections.filter(|(one, _)| !one.is_warning && one.login == Logins::Any) {
             let why = with_help(&objection.message, objection.help.as_deref());
-            let at = |span: &Span| Invalid { why: why.clone(), offset: self.offset(*span, &sources), module: None };
+            let optional = platform.as_ref().and_then(|platform| optional_param(platform, objection));
+            let at = |span: &Span| Invalid {
+                why: why.clone(),
+                offset: self.offset(*span, &sources),
+                module: None,
+                optional: optional.clone(),
+            };
             all.extend(places.values().map(at));
         }
         for service in platform.iter().flat_map(|platform| platform.services.values()) {
             let Some(refusal) = plan::declared_twice(service) else { continue };
             let why = with_help(&refusal.message, Some(&refusal.help));
-            all.push(Invalid { why, offset: None, module: Some(service.module.name.value.clone()) });
+            all.push(Invalid { why, offset: None, module: Some(service.module.name.value.clone()), optional: None });
         }
         all
     }
@@ -67,12 +75,19 @@ impl Validator<'_> {
     fn invalid(&self, diag: &Diag, sources: &Sources) -> Invalid {
         let mut spans = [diag].into_iter().chain(&diag.related).filter_map(|place| place.span);
         let offset = spans.find_map(|span| self.offset(span, sources));
-        Invalid { why: with_help(&diag.message, diag.help.as_deref()), offset, module: None }
+        Invalid { why: with_help(&diag.message, diag.help.as_deref()), offset, module: None, optional: None }
     }
 
     fn offset(&self, span: Span, sources: &Sources) -> Option<usize> {
         (sources.name(span.source) == self.path).then_some(span.start)
     }
+}
+
+/// The parameter in `optional` of a module's `import` that has the name of the objection's rule.
+fn optional_param(platform: &Platform, objection: &ModuleObjection) -> Option<Name> {
+    let (module, rule) = objection.name.as_str().split_once('.')?;
+    let service = platform.services.values().find(|service| service.module.name.as_str() == module)?;
+    service.module.import.as_ref()?.optional.iter().find(|param| param.as_str() == rule).cloned()
 }
 
 fn with_help(message: &str, help: Option<&str>) -> String {

@@ -56,9 +56,9 @@ impl Answer {
         if second.is_plain_success() { Self { also: second.body, ..self } } else { second }
     }
 
-    /// Whether the service reports that it can't serve now.
-    pub(super) fn is_server_error(&self) -> bool {
-        self.headers.is_some() && self.status.is_some_and(|status| status >= 500)
+    /// Whether the service reports that it can't serve now: a server error, or 429 of one that is overloaded.
+    pub(super) fn is_unavailable(&self) -> bool {
+        self.headers.is_some() && self.status.is_some_and(|status| status == 429 || status >= 500)
     }
 
     /// Whether it is a success by its status or exit code.

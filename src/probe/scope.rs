@@ -193,8 +193,8 @@ impl<'a> ProbeScope<'a> {
         ProbeResult { verdict: self.source.judged(probe, answer.judge()), context: Some(context), answer_text: long }
     }
 
-    /// Judges the answer of the first member, by name, that gives one. After a server error (HTTP 5xx) the next member
-    /// is probed; if none does better, the error counts. A question that no member answers goes to removed instances.
+    /// Judges the answer of the first member, by name, that gives one. After HTTP 5xx or 429 the next member is
+    /// probed; if none does better, the error counts. A question that no member answers goes to removed instances.
     async fn judge_any(&self, probe: &Probe) -> ProbeResult {
         let mut failures = match self.first_answer(probe, &self.members).await {
             Ok(reply) => return self.judge_reply(probe, &reply),
@@ -214,9 +214,9 @@ impl<'a> ProbeScope<'a> {
         ProbeResult::unanswered(first, &judge::and_more(&first.long(), failures.len()))
     }
 
-    /// The first answer that is no server error, or else the replies of these instances. A request that changes something
-    /// is sent to one at a time, and to no third after two that did not answer in time: they are all busy then, and each
-    /// would add its time limit.
+    /// The first answer of an instance that can serve, or else the replies of these instances. A request that changes
+    /// something is sent to one at a time, and to no third after two that did not answer in time: they are all busy then,
+    /// and each would add its time limit.
     async fn first_answer(&self, probe: &Probe, instances: &[&'a Instance]) -> Result<Reply<'a>, Vec<Reply<'a>>> {
         let mut waiting = instances.iter().copied();
         let mut requests: FuturesUnordered<BoxFuture<'_, Reply<'a>>> = FuturesUnordered::new();
@@ -241,7 +241,7 @@ impl<'a> ProbeScope<'a> {
             };
             tokio::select! {
                 Some(reply) = requests.next() => match &reply.outcome {
-                    Ok(answer) if !answer.is_server_error() => return Ok(reply),
+                    Ok(answer) if !answer.is_unavailable() => return Ok(reply),
                     _ => failures.push(reply),
                 },
                 () = patience => if let Some(member) = waiting.next() {

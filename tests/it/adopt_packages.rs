@@ -177,6 +177,26 @@ fn the_command_line_and_variables_overrule_the_file() {
 }
 
 #[test]
+fn a_search_node_keeps_its_name_and_its_placement_of_copies() {
+    let node = |settings: &str, machine: &str| {
+        let mut node = search_node(settings, "", "");
+        node.environment.insert("HOSTNAME".to_owned(), machine.to_owned());
+        vec![node]
+    };
+    let named = "node.name: thor\ncluster.routing.allocation.same_shard.host: true\n";
+    let made = valid(vec![node("", "node1.example.com"), node("", "ip-10-0-0-2"), node(named, "node3")]);
+    let present = [
+        "on \"node1\" { node-name \"{host}.example.com\" same-shard-host #false }",
+        "on \"node2\" { node-name \"ip-10-0-0-2\" same-shard-host #false }",
+        "on \"node3\" { node-name \"thor\" }",
+    ];
+    has(&made, &present, &["node.name", "same_shard"]);
+
+    let namesakes = valid(vec![node(named, "node1"), node(named, "node2")]);
+    has(&namesakes, &["TODO node-name is left out: 2 nodes have the name thor", "/- node-name"], &["/- opensearch"]);
+}
+
+#[test]
 fn certificates_are_copied_and_keys_stay_on_their_hosts() {
     let (ca, own) = (certificate("ca").cert.pem(), [certificate("node1"), certificate("node2")]);
     let node = |own: &rcgen::CertifiedKey<rcgen::KeyPair>| {

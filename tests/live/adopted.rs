@@ -132,17 +132,19 @@ fn an_ensemble_with_an_observer_keeps_its_data_its_logs_and_its_settings() {
 }
 
 /// Settings that a node reports only if they are in its file. These are their defaults.
-const BY_DEFAULT: [(&str, &str); 4] =
-    [("bootstrap.memory_lock", "false"), ("node.data", "true"), ("node.ingest", "true"), ("node.master", "true")];
+const BY_DEFAULT: [(&str, &str); 5] = [
+    ("bootstrap.memory_lock", "false"),
+    ("cluster.routing.allocation.same_shard.host", "false"),
+    ("node.data", "true"),
+    ("node.ingest", "true"),
+    ("node.master", "true"),
+];
 
-/// The settings that nodes report, without names, folders and details of how they were started.
+/// The settings that nodes report, without folders and details of how they were started.
 fn node_settings(lab: &Lab) -> BTreeMap<String, BTreeMap<String, Value>> {
     let said = look::json(&lab.address(1), 9200, "/_nodes/settings?flat_settings=true");
     let nodes = said["nodes"].as_object().expect("nodes").values();
-    let apart = |name: &str| {
-        ["path.", "node.name", "pidfile", "client.type"].iter().any(|known| name.starts_with(known))
-            || name == "cluster.routing.allocation.same_shard.host"
-    };
+    let apart = |name: &str| ["path.", "pidfile", "client.type"].iter().any(|known| name.starts_with(known));
     let settings = |node: &Value| {
         let all = node["settings"].as_object().expect("settings").iter();
         let text = |value: &Value| Value::String(value.as_str().map_or_else(|| value.to_string(), str::to_owned));

@@ -30,7 +30,7 @@ roles {
 
 /// Settings that an import may change, with a TODO. It must carry all others over.
 const MAY_CHANGE: &[&str] = &[
-    // Where an instance is, and what it is called.
+    // Where an instance is.
     "advertised.listeners",
     "controller.quorum.bootstrap.servers",
     "discovery.seed_hosts",
@@ -40,11 +40,9 @@ const MAY_CHANGE: &[&str] = &[
     "network.bind_host",
     "network.host",
     "network.publish_host",
-    "node.name",
     "path.logs",
     "zookeeper.connect",
     // What es_cluster needs for a rollout.
-    "cluster.routing.allocation.same_shard.host",
     "controlled.shutdown.enable",
     // What it can't declare.
     "sasl.enabled.mechanisms",

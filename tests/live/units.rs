@@ -200,16 +200,10 @@ fn kafka_and_opensearch_from_packages_are_adopted_under_a_writer() {
     keeps_its_settings(&booted, &before);
 }
 
-/// Each effective setting is the same, or has the same effect, or is announced by a TODO of `esplan adopt`.
+/// Each effective setting is the same, or has the same effect.
 fn keeps_its_settings(booted: &Booted, before: &BTreeMap<(String, String), String>) {
     let after = effective_settings(booted);
-    let file = fs::read_to_string(booted.lab.controller.join("cluster.kdl")).expect("cluster.kdl");
-    let todos: Vec<&str> = file.lines().filter(|line| line.contains("// TODO")).collect();
-    let may_differ = |key: &str| {
-        MOVED.contains(&key)
-            || REWRITTEN.contains(&key)
-            || todos.iter().any(|todo| todo.contains(&format!(" {key} is ")))
-    };
+    let may_differ = |key: &str| MOVED.contains(&key) || REWRITTEN.contains(&key);
     let settings: BTreeSet<_> = before.keys().chain(after.keys()).collect();
     let differing: Vec<_> =
         settings.iter().copied().filter(|setting| before.get(setting) != after.get(setting)).collect();
@@ -217,8 +211,8 @@ fn keeps_its_settings(booted: &Booted, before: &BTreeMap<(String, String), Strin
     for setting in &differing {
         println!("  {} of {}: {:?} -> {:?}", setting.0, setting.1, before.get(setting), after.get(setting));
     }
-    let unannounced: Vec<_> = differing.iter().filter(|(key, _)| !may_differ(key)).collect();
-    assert!(unannounced.is_empty(), "{unannounced:?}");
+    let changed: Vec<_> = differing.iter().filter(|(key, _)| !may_differ(key)).collect();
+    assert!(changed.is_empty(), "{changed:?}");
 }
 
 #[test]

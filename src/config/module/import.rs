@@ -28,6 +28,9 @@ node! {
         needs: Vec<ImportNeed> = child("needs", ImportNeed::parts()).many(),
         /// Lines of the role that follow from several settings together.
         derived: Vec<DerivedLines> = child("derive", DerivedLines::parts()).many(),
+        /// Parameters that a role can do without. A `refuse` of the same name leaves out their lines, and not the role.
+        optional: Vec<Name> =
+            child("optional", arg("PARAMETER", param_name()).several().about("A parameter.")).many().flatten(),
         /// How the software reads YAML.
         yaml: YamlDialect = child("yaml", YamlDialect::parts()).or_defaults(),
         /// Settings that the module sets itself. The import leaves them out; another value is a TODO.
@@ -201,8 +204,9 @@ node! {
 }
 
 node! {
-    /// A text that follows from a file. It sees `settings` (texts by name), `version`, `host.address` (empty if the
-    /// file's host is not known) and `host.shares_file` (other hosts get the same lines).
+    /// A text that follows from a file. It sees `settings` (texts by name, with `{host}` for `${HOSTNAME}`), `version`,
+    /// `host.name` and `host.address` (empty if the file's host is not known), `host.machine` (`HOSTNAME` of an adopted
+    /// process, or empty) and `host.shares_file` (other hosts get the same lines).
     #[derive(Debug, Clone)]
     pub struct DerivedText in Scope {
         /// The text.

@@ -52,8 +52,10 @@ async fn a_removed_instance_answers_for_its_service_when_no_member_can() {
 
 #[tokio::test]
 async fn a_probe_on_any_member_prefers_one_that_can_serve() {
-    let ports = [http("503 Service Unavailable", "1").await, http("200 OK", "2").await];
-    assert!(ask(healthy([on(ProbeOn::Any, get("body == 2"))]), &ports, &[1, 2]).await.holds);
+    for status in ["503 Service Unavailable", "429 Too Many Requests"] {
+        let ports = [http(status, "1").await, http("200 OK", "2").await];
+        assert!(ask(healthy([on(ProbeOn::Any, get("body == 2"))]), &ports, &[1, 2]).await.holds, "{status}");
+    }
     let ports = [http("503 Service Unavailable", "1").await, closed().await];
     assert!(ask(healthy([on(ProbeOn::Any, get("status == 503 and body == 1"))]), &ports, &[1, 2]).await.holds);
 }

@@ -145,6 +145,31 @@ fn opensearch_is_imported_with_the_words_of_its_vendor() {
     assert_eq!(instances(&text).len(), 3);
 }
 
+/// The value of a key in the rendered opensearch.yml of each node.
+fn node_values(text: &str, key: &str) -> Vec<String> {
+    let value = |file: String| {
+        let settings = settings::parse(FileFormat::Yaml, &file).expect("YAML");
+        settings.iter().find(|setting| setting.name() == key).expect(key).value.words().join(",")
+    };
+    instances(text).iter().map(|instance| value(rendered(instance, "opensearch.yml"))).collect()
+}
+
+#[test]
+fn nodes_that_share_a_file_keep_their_names() {
+    for (line, ending) in [("", ""), ("node.name: os-02\n", ""), ("node.name: ${HOSTNAME}-hot\n", "-hot")] {
+        let text = import(&[NODES], &[("opensearch/opensearch.yml", &format!("cluster.name: logs\n{line}"))]);
+        assert_eq!(node_values(&text, "node.name"), [1, 2, 3].map(|number| format!("os-0{number}{ending}")));
+        assert_eq!(node_values(&text, "cluster.routing.allocation.same_shard.host"), ["false"; 3]);
+        assert!(todos(&text).iter().all(|todo| !todo.contains("name") && !todo.contains("same_shard")), "{text}");
+    }
+}
+
+#[test]
+fn a_shared_name_that_tells_no_host_is_a_todo() {
+    let text = import(&[NODES], &[("opensearch/opensearch.yml", "node.name: thor\n")]);
+    has_all(&text, &["TODO opensearch/opensearch.yml: node.name is thor, and becomes opensearch@os-01: to keep it"]);
+}
+
 #[test]
 fn what_validate_would_refuse_is_written_as_a_comment() {
     let file = "xpack.security.enabled: false\nsearch.max_buckets: 5\n";

@@ -48,6 +48,8 @@ fn runs_with(lab: &Lab, port: u16, param: &str) -> bool {
         "node-roles" => node["roles"] == serde_json::json!(["master", "data"]),
         "attr" => node["attributes"]["box_type"] == "warm",
         "cluster-name" => set("cluster.name").as_deref() == Some("other"),
+        "node-name" => node["name"] == "search-node1",
+        "same-shard-host" => set("cluster.routing.allocation.same_shard.host").as_deref() == Some("false"),
         "heap" => words.contains("-Xmx512m"),
         // The kernel decides whether the heap can be locked, and may refuse it here.
         "memory-lock" => set("bootstrap.memory_lock").as_deref() == Some("true"),

@@ -3,8 +3,8 @@ server.name: "{{ instance.name }}"
 server.host: "{{ host.address }}"
 server.port: {{ port }}
 opensearch.hosts:
-{%- for node in search.preferred %}
-  - {{ node.url }}
+{%- for url in search_urls %}
+  - {{ url }}
 {%- endfor %}
 {%- if search_trusts %}
 opensearch.ssl.certificateAuthorities: [{{ conf ~ "/search-ca.pem" }}]

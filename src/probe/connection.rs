@@ -168,7 +168,9 @@ impl<'a> ConnectionBuilder<'a> {
     }
 
     fn auth(&self, auth: &Auth) -> Result<Option<Credentials>, ProbeError> {
-        let Some(secret) = self.secret(&auth.secret)? else { return Ok(None) };
+        let is_given = matches!(self.target.instance.params.get(&auth.secret), Some(Value::Secret(_)));
+        let param = auth.fallback.as_ref().filter(|_| !is_given).unwrap_or(&auth.secret);
+        let Some(secret) = self.secret(param)? else { return Ok(None) };
         let Some(user) = &auth.user else { return Ok(Some(Credentials::Token(auth.scheme.clone(), secret))) };
         let user = self.render(user, "the user's name")?;
         Ok(Some(if user.is_empty() {

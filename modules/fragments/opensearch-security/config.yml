@@ -3,6 +3,10 @@ _meta: {type: config, config_version: 2}
 config:
   dynamic:
     http: {anonymous_auth_enabled: false}
+{%- if dashboards_accounts %}
+    kibana:
+      server_username: {{ dashboards_accounts[0] }}
+{%- endif %}
     authc:
       basic:
         http_enabled: true

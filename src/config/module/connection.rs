@@ -37,6 +37,8 @@ node! {
         user: Option<Template> = prop("user", template(names::CONNECTION)).optional("the secret is a token"),
         /// The password, or the token.
         secret: Name = prop("secret", param_of(ParamType::Secret, "secret")).needed(),
+        /// The secret of probes where the role gives none for `secret`. It is not exported to clients.
+        fallback: Option<Name> = prop("fallback", param_of(ParamType::Secret, "secret")).optional("none"),
         /// The word before a token.
         scheme: String = prop("scheme", text()).or("Bearer"),
         /// The SASL mechanism of a Kafka broker: also `SCRAM-SHA-256` or `SCRAM-SHA-512`.

@@ -183,6 +183,7 @@ async fn http_probes_log_in_and_report_a_rejected_or_missing_password() {
         when: None,
         user: Some(template("{{ user }}")),
         secret: name("password"),
+        fallback: None,
         scheme: "Bearer".to_owned(),
         mechanism: None,
     };
@@ -200,6 +201,13 @@ async fn http_probes_log_in_and_report_a_rejected_or_missing_password() {
     assert!(ask(Secret::new("lab", "word", "the next one").with_previous(VALUE)).await.holds);
     unknown(&ask(Secret::new("lab", "word", "a").with_previous("b")).await, "rejects the value");
     unknown(&ask(Secret::sealed(Digest::of(b"x"))).await, "the value of secret `word` is not known here");
+    // The fallback counts only where the role has no secret of its own.
+    for (secret, fallback) in [("missing", "password"), ("password", "missing")] {
+        let auth = Auth { secret: name(secret), fallback: Some(name(fallback)), ..connection.auth.clone().unwrap() };
+        let module = secured(Connection { auth: Some(auth), ..connection.clone() }, get("status == 200"));
+        let (params, secrets) = word(Secret::new("lab", "word", VALUE));
+        assert!(ready(module, port, &params, &secrets).await.holds, "{secret}, or else {fallback}");
+    }
     // Without the secret no request has a login.
     let verdict = ready(module(), port, &[], &[]).await;
     assert!(!verdict.holds && !verdict.unknown && verdict.says.contains("401"), "{verdict:?}");
@@ -278,6 +286,7 @@ async fn probes_log_in_to_a_broker_with_sasl_plain() {
         when: None,
         user: Some(template("{{ user }}")),
         secret: name("password"),
+        fallback: None,
         scheme: String::new(),
         mechanism: None,
     };

@@ -122,7 +122,8 @@ fn connection(page: &mut ExplainPage, module: &Module) {
     }
     if let Some(auth) = &connection.auth {
         let login = if auth.user.is_some() { "a user with the secret of" } else { "the token in" };
-        page.line(2, &format!("as {login} `{}`{}", auth.secret, page.when_some(auth.when.as_ref())));
+        let fallback = auth.fallback.as_ref().map(|param| format!(" or else `{param}`")).unwrap_or_default();
+        page.line(2, &format!("as {login} `{}`{fallback}{}", auth.secret, page.when_some(auth.when.as_ref())));
     }
     for login in &connection.logins {
         page.line(2, &format!("after `{}`{}", login.send.0.value, page.when_some(login.when.as_ref())));

@@ -70,6 +70,7 @@ mod saved;
 mod scheduler;
 mod sdc;
 mod search;
+mod search_bundle;
 mod search_clients;
 mod search_refusals;
 mod search_security;

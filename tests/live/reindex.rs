@@ -24,7 +24,8 @@ roles {
 /// Documents of each index before the upgrade.
 const DOCUMENTS: u64 = 3000;
 
-/// The archives of `product` on Maven lack the module `reindex`. Its jars are there, and work as a plugin.
+/// Only for Elasticsearch 7.10 and OpenSearch 1.3, of which no registry has a complete build. Their archives on Maven lack the
+/// module `reindex`. Its jars are there, and work as a plugin.
 pub fn provide_reindex(lab: &Lab, product: &str, version: &str) {
     let folder = lab.controller.with_file_name(format!("reindex-{version}"));
     fs::create_dir_all(&folder).expect("a folder");

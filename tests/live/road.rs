@@ -17,7 +17,7 @@ use std::time::Duration;
 const V6: &str = r#"jdk "11.0.13"; elasticsearch "6.8.23";"#;
 const V7: &str = r#"jdk "11.0.13"; elasticsearch "7.10.2";"#;
 const V1: &str = r#"jdk "11.0.13"; opensearch "1.3.14" continues="elasticsearch" { plugin "reindex" "1.3.14"; };"#;
-const V2: &str = r#"jdk "17.0.9"; opensearch "2.19.4" continues="elasticsearch" { plugin "reindex" "2.19.4"; };"#;
+const V2: &str = r#"jdk "17.0.9"; opensearch "2.19.1" continues="elasticsearch";"#;
 const V3: &str = r#"jdk "JAVA"; opensearch "3.6.0" continues="elasticsearch";"#;
 
 /// The role keeps its name on the whole road.
@@ -150,9 +150,7 @@ fn elasticsearch_6_becomes_opensearch_3() {
     hop(&lab);
     make_index(&lab, "made-in-7", &expected);
 
-    for version in ["1.3.14", "2.19.4"] {
-        provide_reindex(&lab, "opensearch", version);
-    }
+    provide_reindex(&lab, "opensearch", "1.3.14");
     lab.edit("    elasticsearch on", "    opensearch on");
     refused(&lab, V7, V2, &["opensearch.through-1.3", "declare and apply `opensearch` 1.3"]);
     lab.edit(V7, V1);

@@ -4,7 +4,6 @@ use crate::alerts::rule;
 use crate::elasticsearch::{HASH, PASSWORD, SECRETS};
 use crate::lab::{Lab, alive, signal, try_signal, until};
 use crate::look;
-use crate::reindex::provide_reindex;
 use crate::secured::{ca, certify};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -16,7 +15,7 @@ const SEARCH: &str = r#"
 cluster "{cluster}" { user "es_cluster"; supervisor "supervisord"; }
 versions {
     supervisord "4.3.0"; jdk "17.0.9"; curator "5.8.4"; elastalert "2.19.0"
-    opensearch "2.19.4" { plugin "opensearch-security" "2.19.4.0"; plugin "reindex" "2.19.4"; }
+    opensearch "2.19.1" { plugin "opensearch-security" "2.19.1.0"; }
 }
 rollout { canary 1 soak="1s"; batch 1; on-failure "rollback"; }
 hosts { "node[1-3]" address="{network}.[1-3]" transport="local"; }
@@ -126,7 +125,6 @@ fn clients_and_scheduled_jobs_work_on_a_secured_opensearch() {
     let lab = Lab::new("secured-search", &SEARCH.replace("roles {", SECRETS));
     write_credentials(&lab);
     rule(&lab, "boom", "boom");
-    provide_reindex(&lab, "opensearch", "2.19.4");
     lab.esplan(&["lock"]).expect(0);
     lab.esapply(&[]).expect(0);
     lab.esplan(&["--detailed-exitcode"]).expect(0);

@@ -114,7 +114,7 @@ fn kafka_and_opensearch_on_one_host_keep_their_units_users_and_versions() {
         "run-as \"cp-kafka\" group=\"confluent\"",
         "adopt data=\"/var/lib/opensearch\" unit=\"opensearch.service\"",
         "jdk \"21.0.8\"",
-        "run-as \"opensearch\" }",
+        "run-as \"opensearch\" same-shard-host #false }",
         "kafka \"3.9.2\"",
         "opensearch \"2.19.4\" { plugin \"opensearch-knn\" \"2.19.4.0\" }",
     ];
@@ -192,7 +192,7 @@ fn a_search_node_keeps_its_name_and_its_placement_of_copies() {
     ];
     has(&made, &present, &["node.name", "same_shard"]);
 
-    let namesakes = valid(vec![node(named, "node1"), node(named, "node2")]);
+    let namesakes = adopted(&["node1", "node2"].map(|host| (host, Ok(node(named, host)))));
     has(&namesakes, &["TODO node-name is left out: 2 nodes have the name thor", "/- node-name"], &["/- opensearch"]);
 }
 

@@ -82,8 +82,9 @@ fn the_settings_of_an_imported_file_are_rendered_again() {
                 let is_ours = ours.iter().any(|line| line.split([' ', ',']).any(|word| word == name));
                 // Some services get their data folder on the command line, and a slash at its end means nothing.
                 let is_data = instance.disks.data.iter().any(|folder| one.contains(&format!("[\"{folder}")));
-                let stays_on_a_host =
-                    todos.iter().any(|todo| todo.contains(&format!(": {name} differs between hosts")));
+                let is_of_one_host =
+                    |todo: &&str| todo.contains(&format!(": {name} ")) && todo.contains("in `on \"HOST\"");
+                let stays_on_a_host = todos.iter().any(is_of_one_host);
                 if !is_ours
                     && !stays_on_a_host
                     && !is_data

@@ -2,6 +2,7 @@
 //! stopped only when nothing is left on it.
 
 use super::collect_report::seconds;
+use super::events::EventKind;
 use super::gate::Wait;
 use super::mutation::Mutation;
 use super::run::Run;
@@ -24,6 +25,9 @@ const EVERY: Duration = Duration::from_secs(1);
 /// unchanged before the module is asked for the reason.
 const AGAIN: Duration = Duration::from_mins(1);
 
+/// How often a request to tidy up is tried. Each try may start a slow tool.
+const TIDY_TRIES: u32 = 3;
+
 /// How many items of the rest are named.
 const NAMED: usize = 5;
 
@@ -39,7 +43,7 @@ impl Run<'_> {
         self.may_drain(&drain, instance).await?;
         self.await_drained(step, &drain, instance, within).await?;
         for moved in &drain.finish {
-            self.set_moved(step, moved, instance).await?;
+            self.finish_drain(step, moved, instance).await?;
         }
         let host = self.desired_host(&instance.id.host)?;
         self.operate(&Op::Drained { host, instance: Arc::clone(instance) }).await
@@ -132,6 +136,29 @@ impl Run<'_> {
         } else {
             self.write_setting(&step.id, service, setting, &to).await
         }
+    }
+
+    /// Writes a setting of `finish`. With `to="value"` the write is a request to tidy up, such as to remove a throttle.
+    /// The data is safe without it, so its failure does not keep the instance.
+    async fn finish_drain(&self, step: &Step, moved: &DrainSetting, instance: &Arc<Instance>) -> Result<(), StepError> {
+        if moved.to.0.value.trim() != "value" {
+            return self.set_moved(step, moved, instance).await;
+        }
+        let (services, service, setting) = (self.connections.services(), &instance.service, &moved.setting);
+        let mut why = String::new();
+        for _ in 0..TIDY_TRIES {
+            let written = async {
+                let value = services.read_setting(service, setting).await?;
+                services.write_setting(service, setting, &value).await
+            };
+            let Err(says) = written.await else { return Ok(()) };
+            why = says;
+            self.locks_held().await?;
+            sleep(EVERY).await;
+        }
+        let text = format!("its data has moved, but the drain's `{setting}` may still be set: {why}");
+        self.tell(EventKind::Warned { subject: EventSubject::Instance(instance.id.clone()), text }).await;
+        Ok(())
     }
 
     /// Puts back the settings that a drain has changed.

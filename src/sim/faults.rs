@@ -23,6 +23,8 @@ pub struct Faults {
     pub lock_lost: BTreeMap<HostName, Duration>,
     /// Rules that never allow a stop.
     pub never_safe: BTreeSet<Name>,
+    /// Settings whose writes fail.
+    pub unwritable: BTreeSet<Name>,
     /// No service has a leader.
     pub leaderless: bool,
     /// After the first failed start, no instance starts on any host.

@@ -75,6 +75,9 @@ impl Services for SimServices {
         self.answers(service)?;
         {
             let mut world = self.cluster.world();
+            if world.faults.unwritable.contains(setting) {
+                return Err(format!("{service} refuses to write {setting}"));
+            }
             let same = |name: &ServiceName, other: &Name| name == service && other == setting;
             let records = world.hosts.values().flat_map(|machine| machine.undo.values());
             let recorded = records.into_iter().any(|record| same(&record.service, &record.setting));

@@ -27,6 +27,7 @@ mod descriptions;
 mod destroy;
 mod disks;
 mod docs;
+mod drains;
 mod earlier_settings;
 mod effects;
 mod elasticsearch;

@@ -184,15 +184,22 @@ impl InstanceRoll<'_> {
         Halt::Failed(Box::new(report))
     }
 
-    /// Records that the instance was seen healthy after a switch, or that its very first start is over.
+    /// Records that the instance was seen healthy after a switch, or that its very first start is over. The start of a
+    /// broken instance without a gate leaves that to the step that waits for it.
     async fn accept(&self) -> Result<(), Halt> {
-        let is_gate = |action: &Action| matches!(action, Action::AwaitReady { .. } | Action::AwaitHealthy { .. });
-        let ends_trial = self.has(|action| matches!(action, Action::Switch { from: Some(_), .. }));
+        let id = &self.roll.instance;
+        let is_gated = self.has(|action| matches!(action, Action::AwaitReady { .. } | Action::AwaitHealthy { .. }));
         let ends_first_start = !self.instance.process.first_start.is_empty()
             && self.has(|action| matches!(action, Action::Start { first: true }));
-        let is_seen_healthy = self.was_on_trial() && self.has(is_gate);
-        let ends_adoption = self.has(|action| matches!(action, Action::MaskUnit { .. })) && self.has(is_gate);
-        if !(ends_trial || ends_first_start || is_seen_healthy || ends_adoption) {
+        let has_changed = self.roll.switches() || ends_first_start;
+        let adopts = self.has(|action| matches!(action, Action::MaskUnit { .. }));
+        if !is_gated && matches!(self.step.wave, Some(Wave::Bootstrap | Wave::Repair)) {
+            self.run.state().unawaited.extend((has_changed || adopts).then(|| id.clone()));
+            return Ok(());
+        }
+        let was_unawaited = self.run.state().unawaited.remove(id);
+        let is_seen_healthy = is_gated && (was_unawaited || adopts || self.was_on_trial());
+        if !has_changed && !is_seen_healthy {
             return Ok(());
         }
         let accepted = async {
@@ -273,7 +280,8 @@ impl InstanceRoll<'_> {
 
     pub(crate) async fn await_ready(&self, within: Duration) -> Result<(), StepError> {
         let twice = self.instance.module.ready.as_ref().is_some_and(Gate::wants_twice);
-        let wait = Wait { twice, ..self.wait("ready", within) };
+        let only_waits = matches!(self.roll.actions[..], [Action::AwaitReady { .. }]) && self.roll.rollback.is_none();
+        let wait = Wait { twice, ends_when_halting: only_waits, ..self.wait("ready", within) };
         self.run.wait(&wait, &self.run.serves_current_generation(&self.instance.id)).await
     }
 

@@ -70,6 +70,8 @@ pub(crate) struct RunState {
     pub(crate) recreated: BTreeSet<InstanceId>,
     /// Instances that were started in this run.
     pub(crate) started: BTreeSet<InstanceId>,
+    /// Instances whose change is accepted by the later step that waits for them.
+    pub(crate) unawaited: BTreeSet<InstanceId>,
     /// The generations that instances were switched to in this run, rollbacks included.
     pub(crate) switched: BTreeMap<InstanceId, Digest>,
     /// Instances that were not healthy before the first change of their service.

@@ -42,6 +42,15 @@ impl Run<'_> {
         let before = state.unhealthy_before.get(service).into_iter().flatten();
         before.filter(|id| !is_changed(id)).cloned().collect()
     }
+
+    /// Those of them that the plan has yet to change.
+    pub(crate) fn unhealthy_until_later_step(&self, service: &ServiceName) -> BTreeSet<InstanceId> {
+        let unhealthy = self.unhealthy_without_change(service);
+        let state = self.state();
+        let switches = self.plan.steps.iter().flat_map(|step| step.kind.rolls()).filter(|roll| roll.switches());
+        let is_pending = |id: &&InstanceId| unhealthy.contains(*id) && !state.switched.contains_key(*id);
+        switches.map(|roll| &roll.instance).filter(is_pending).cloned().collect()
+    }
 }
 
 impl InstanceRoll<'_> {

@@ -153,8 +153,9 @@ impl Run<'_> {
         within: Duration,
     ) -> Result<(), StepError> {
         let wait = Wait::new(&step.id, EventSubject::Service(service.clone()), gate.action().name(), within);
-        let wait = Wait { twice: self.wants_twice(service, gate), ..wait };
-        let question = Question::of_service(service.clone(), gate, members.to_vec());
+        let wait = Wait { twice: self.wants_twice(service, gate), ends_when_halting: true, ..wait };
+        let unhealthy = self.unhealthy_until_later_step(service);
+        let question = Question::Service { service: service.clone(), gate, members: members.to_vec(), unhealthy };
         self.wait(&wait, &question).await
     }
 

@@ -23,8 +23,10 @@ const WITHIN: Duration = Duration::from_mins(10);
 impl InstanceRoll<'_> {
     /// Waits until the instance may be stopped, and reserves its place in the budget.
     pub(crate) async fn check_safe(&self) -> Result<(), StepError> {
-        let _alone = self.run.safety.lock().await;
-        if !self.run.mutated(Mutation::SafetyIgnored) {
+        // A broken instance does not queue: the one whose turn it is may be waiting for this repair.
+        let is_broken = self.is_repaired_with_others() && !self.serves().await;
+        let _alone = if is_broken { None } else { Some(self.run.safety.lock().await) };
+        if !is_broken && !self.run.mutated(Mutation::SafetyIgnored) {
             let within = self.instance.module.healthy.as_ref().map_or(WITHIN, |gate| gate.within);
             let wait = Wait::new(&self.step.id, self.subject(), "safe to stop", within);
             self.wait_until_safe(&Wait { ends_when_halting: true, ..wait }).await?;
@@ -33,6 +35,12 @@ impl InstanceRoll<'_> {
         state.disturbed.insert(self.roll.instance.clone());
         state.stopping.insert(self.roll.instance.clone());
         Ok(())
+    }
+
+    /// Whether the plan found the instance broken, and gates its service only after several repairs.
+    fn is_repaired_with_others(&self) -> bool {
+        self.step.wave == Some(Wave::Repair)
+            && !self.has(|action| matches!(action, Action::CheckSafe | Action::AwaitHealthy { .. }))
     }
 
     /// Ends early when another member has stopped: no step of this plan would start it, so the plan is stale.
@@ -120,7 +128,9 @@ impl InstanceRoll<'_> {
     /// An unhealthy service is not disturbed further, unless the change may mend this instance.
     async fn check_service_is_healthy(&self) -> Result<(), String> {
         let instance = &self.instance;
-        let is_repaired = matches!(self.step.wave, Some(Wave::Repair | Wave::Recreate));
+        // One of several broken instances has recovered if it gets here. No gate stands between their repairs.
+        let is_repaired =
+            matches!(self.step.wave, Some(Wave::Repair | Wave::Recreate)) && !self.is_repaired_with_others();
         // The generation that a rollback leaves may be why the service is unhealthy.
         if is_repaired || self.goes_back() || instance.module.healthy.is_none() {
             return Ok(());

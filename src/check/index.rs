@@ -11,6 +11,8 @@ pub(super) struct Index<'a> {
     pub(super) renders: BTreeMap<&'a InstanceId, Vec<(usize, Digest)>>,
     /// Steps that start an instance.
     pub(super) starts: BTreeMap<&'a InstanceId, Vec<usize>>,
+    /// Steps that wait until an instance is ready.
+    pub(super) awaits: BTreeMap<&'a InstanceId, Vec<usize>>,
     /// Generations that an instance is switched to.
     pub(super) switches: BTreeMap<&'a InstanceId, Vec<Digest>>,
     /// Steps that change instances of a service.
@@ -66,6 +68,7 @@ impl<'a> Index<'a> {
             for action in &roll.actions {
                 match action {
                     Action::Start { .. } => push_once(self.starts.entry(&roll.instance).or_default(), number),
+                    Action::AwaitReady { .. } => push_once(self.awaits.entry(&roll.instance).or_default(), number),
                     Action::Switch { to, .. } => self.switches.entry(&roll.instance).or_default().push(*to),
                     Action::Stop { .. } | Action::StopUnsupervised { .. } => {
                         push_once(&mut self.stops, number);

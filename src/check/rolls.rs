@@ -73,7 +73,8 @@ fn judge_roll(reading: &Reading<'_>, number: usize, step: &Step, roll: &Roll, vi
     if stop.is_some() && start < stop && !stays_down && !is_started_later(reading, number, &roll.instance) {
         violations.push(Violation::NeverStarts { step: id.clone(), instance: instance.clone() });
     }
-    if start.or(reload).is_some_and(|begun| ready.is_none_or(|ready| ready < begun)) {
+    let is_unawaited = start.or(reload).is_some_and(|begun| ready.is_none_or(|ready| ready < begun));
+    if is_unawaited && !is_awaited_later(reading, number, step, &roll.instance) {
         violations.push(Violation::NotAwaited { step: id.clone(), instance: instance.clone() });
     }
     if stop.is_some() && safe.is_none_or(|safe| Some(safe) > stop) && must_check_safety(reading, step, roll) {
@@ -103,6 +104,21 @@ fn is_started_later(reading: &Reading<'_>, number: usize, instance: &InstanceId)
     starts.into_iter().flatten().any(|other| reading.order.is_before(number, *other))
 }
 
+/// Only an instance that did not serve may be awaited by a later step.
+fn is_awaited_later(reading: &Reading<'_>, number: usize, step: &Step, instance: &InstanceId) -> bool {
+    let mut awaits = reading.index.awaits.get(instance).into_iter().flatten();
+    matches!(step.wave, Some(Wave::Bootstrap | Wave::Repair))
+        && !reading.is_up(instance)
+        && awaits.any(|other| reading.order.is_before(number, *other))
+}
+
+/// Whether a step repairs only instances of the roll's service that do not serve.
+fn repairs_same_service(reading: &Reading<'_>, number: usize, roll: &Roll) -> bool {
+    let is_broken = |other: &Roll| other.service == roll.service && !reading.is_up(&other.instance);
+    let step = reading.plan.steps.get(number);
+    step.is_some_and(|step| step.wave == Some(Wave::Repair) && step.kind.rolls().iter().all(is_broken))
+}
+
 /// Whether the service is gated after a roll, in it or by a later step, before another instance that is not part of the
 /// same group is stopped.
 fn is_gated(reading: &Reading<'_>, number: usize, roll: &Roll) -> bool {
@@ -117,13 +133,15 @@ fn is_gated(reading: &Reading<'_>, number: usize, roll: &Roll) -> bool {
         gates.filter(|(gate, members)| reading.order.is_before(number, *gate) && members.contains(&roll.instance));
     let gates: Vec<usize> = later.map(|(gate, _)| *gate).collect();
     let Some(first) = gates.first() else { return false };
-    // Starts and waits may come between, stops may not. Stops in segments after the first gate's come after that gate
-    // anyway.
+    // Starts, waits and repairs may come between, other stops may not. Stops in segments after the first gate's come
+    // after that gate anyway.
     let stops = &reading.index.stops;
     let end = reading.order.segment_end(*first);
     let (from, until) = (stops.partition_point(|stop| *stop <= number), stops.partition_point(|stop| *stop < end));
     let is_between = |other: &usize| {
-        reading.order.is_before(number, *other) && !gates.iter().any(|gate| reading.order.is_before(*gate, *other))
+        reading.order.is_before(number, *other)
+            && !gates.iter().any(|gate| reading.order.is_before(*gate, *other))
+            && !repairs_same_service(reading, *other, roll)
     };
     !stops.get(from..until).unwrap_or_default().iter().any(is_between)
 }

@@ -232,7 +232,8 @@ impl Facts<'_> {
         let observed = self.observed?;
         let is_usable = |generation: &Digest| *generation != self.target && observed.generations.contains(generation);
         if observed.current != Some(self.target) && !(observed.on_trial && observed.previous.is_some()) {
-            return observed.current.filter(is_usable);
+            // A generation on trial without a previous one is the first. It has never worked, unless it serves now.
+            return observed.current.filter(is_usable).filter(|_| !observed.on_trial || self.is_up());
         }
         let previous = observed.previous.as_ref().filter(|previous| is_usable(&previous.generation))?;
         let version = self.previous_version()?;

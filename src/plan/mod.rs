@@ -64,6 +64,7 @@ mod settings;
 mod singleton;
 mod staging;
 mod start_command;
+mod starts;
 mod step;
 mod stop_command;
 mod stop_rules;

@@ -69,6 +69,19 @@ pub(super) fn roll(facts: &Facts<'_>, members: Members, manner: RollOptions) -> 
     }
 }
 
+/// The roll of a broken instance without its gates. [`await_only`] follows when the others have been started, too.
+pub(super) fn without_gates(facts: &Facts<'_>, members: Members, manner: RollOptions) -> Roll {
+    let mut roll = roll(facts, members, RollOptions { gated_apart: true, ..manner });
+    roll.actions.retain(|action| !matches!(action, Action::AwaitReady { .. }));
+    roll
+}
+
+/// The gate `ready` alone, after [`without_gates`].
+pub(super) fn await_only(facts: &Facts<'_>, members: Members) -> Roll {
+    let (instance, service) = (facts.id().clone(), facts.declared.service.clone());
+    Roll { instance, service, actions: vec![ready(&facts.declared.module)], members, rollback: None }
+}
+
 /// The stop alone, of a service whose instances are all stopped before the first one starts.
 pub(super) fn stop_only(facts: &Facts<'_>, members: Members) -> Roll {
     let mut actions = Vec::new();

@@ -1,22 +1,13 @@
 //! The steps of one service: the rules before a phase, then broken instances, then changes.
 
-use super::facts::{ChangeLevel, Facts, InstanceState};
-use super::roll::{self, RollOptions};
+use super::facts::{ChangeLevel, Facts};
 use super::sequence::StepDraft;
 use super::service::{Service, ServiceProgress};
 use super::waves::{Pass, Waves};
-use super::{Note, Reason, Refusal, StepKind, Wave, recreate};
+use super::{Note, Reason, Refusal, StepKind, recreate};
 use crate::desired::UpgradePhase;
 use crate::model::{InstanceId, SafetyRule};
 use std::collections::BTreeSet;
-
-/// Why instances are started, and how.
-struct Start<'r> {
-    wave: Wave,
-    manner: RollOptions,
-    /// The reason of all of them; `None` when each has its own.
-    reason: Option<&'r Reason>,
-}
 
 impl<'p, 'a> Service<'p, 'a> {
     /// The instances that are replaced together, because their versions can't be mixed.
@@ -111,109 +102,5 @@ impl<'p, 'a> Service<'p, 'a> {
             let help = "select the whole service, or release the held instances (`esapply release TARGET`)";
             self.safety.refuse(Refusal::MIXED_VERSIONS, message, help);
         }
-    }
-
-    /// Starts all instances of a tier together, because a quorum can't form one by one; then the gate; then the next
-    /// tier.
-    fn bootstrap(&mut self, work: &[&'p Facts<'a>]) {
-        let is_observed = self.instances().all(|facts| facts.state != InstanceState::Unseen);
-        let has_data = self.instances().any(|facts| facts.observed.is_some_and(|observed| observed.has_data));
-        let first = is_observed && !has_data;
-        let reason = if first { Reason::New } else { Reason::Revived };
-        for tier in self.startable_tiers(work) {
-            let manner = RollOptions { first, gated_apart: true, ..self.manner() };
-            self.start_together(&tier, &Start { wave: Wave::Bootstrap, manner, reason: Some(&reason) });
-            self.add_healthy_gate();
-        }
-    }
-
-    /// The tiers of some instances, in order. Voters without a majority never become ready, so a tier starts together
-    /// with the next one until there is a majority.
-    fn startable_tiers(&self, instances: &[&'p Facts<'a>]) -> Vec<Vec<&'p Facts<'a>>> {
-        let is_voter = |facts: &&Facts<'_>| facts.declared.votes;
-        let majority = match self.instances().filter(is_voter).count() {
-            0 => 0,
-            voters => voters / 2 + 1,
-        };
-        let mut voters_up = self.instances().filter(is_voter).filter(|facts| self.up.contains(facts.id())).count();
-        let mut tiers: Vec<Vec<&'p Facts<'a>>> = Vec::new();
-        let mut can_start_next = true;
-        for stage in &self.tiers {
-            let tier: Vec<&'p Facts<'a>> = instances.iter().copied().filter(|facts| stage.has(facts.id())).collect();
-            voters_up += tier.iter().copied().filter(is_voter).count();
-            match tiers.last_mut() {
-                _ if tier.is_empty() => {}
-                Some(previous) if !can_start_next => previous.extend(tier),
-                _ => tiers.push(tier),
-            }
-            can_start_next = voters_up >= majority;
-        }
-        tiers
-    }
-
-    /// Repairs broken instances. Those that do not run, or are not ready yet, go together, followed by the gate; then
-    /// those on trial, those that run without serving, and those without a supervisor.
-    fn repair(&mut self, work: &[&'p Facts<'a>]) {
-        let (on_trial, waiting): (Vec<&Facts<'a>>, Vec<&Facts<'a>>) =
-            work.iter().copied().filter(|facts| facts.level == ChangeLevel::Wait).partition(|facts| facts.is_up());
-        for facts in &waiting {
-            let says = facts.reasons.iter().find_map(|reason| match reason {
-                Reason::NotReady(says) => Some(says.clone()),
-                _ => None,
-            });
-            self.notes.push(Note::WaitedFor { instance: facts.id().clone(), says: says.unwrap_or_default() });
-        }
-        let stopped: Vec<&Facts<'a>> = work.iter().copied().filter(|facts| facts.level == ChangeLevel::Start).collect();
-        let mut groups = self.startable_tiers(&stopped);
-        groups.push(waiting);
-        groups.retain(|group| !group.is_empty());
-        let gated_apart = groups.iter().map(Vec::len).sum::<usize>() > 1;
-        for group in groups {
-            self.repair_together(&group, RollOptions { gated_apart, ..self.manner() });
-        }
-        if gated_apart {
-            self.add_healthy_gate();
-        }
-        for facts in on_trial {
-            self.repair_together(&[facts], self.manner());
-        }
-        let is_stuck = |facts: &&Facts<'a>| facts.state == InstanceState::NotReady && facts.level >= ChangeLevel::Place;
-        let stuck: Vec<&Facts<'a>> = work.iter().copied().filter(is_stuck).collect();
-        for batch in stuck.chunks(self.batch()) {
-            self.repair_together(batch, self.manner());
-        }
-        let restarted: Vec<&Facts<'a>> = work.iter().copied().filter(|facts| facts.is_repaired_by_restart()).collect();
-        if !restarted.is_empty() {
-            Waves::one_by_one(self, &restarted);
-        }
-    }
-
-    fn repair_together(&mut self, group: &[&Facts<'a>], manner: RollOptions) {
-        self.start_together(group, &Start { wave: Wave::Repair, manner, reason: None });
-    }
-
-    /// Adds the steps that bring some instances up at the same time. All of them are up at their gates.
-    fn start_together(&mut self, group: &[&Facts<'_>], start: &Start<'_>) {
-        self.up.extend(group.iter().map(|facts| facts.id().clone()));
-        let (members, soak) = (self.members(), self.known.input.platform.rollout.soak);
-        let draft = |facts: &&Facts<'_>| {
-            // An instance that an interrupted run was changing is watched like a canary, which it may have been. That
-            // works only for a single one: it would take the restarts of others for its own failure.
-            let is_changing = facts.switch && facts.observed.is_some_and(|observed| observed.current.is_some());
-            let is_watched = group.len() == 1 && (facts.on_trial() || is_changing);
-            let manner = RollOptions { soak: start.manner.soak.or(is_watched.then_some(soak)), ..start.manner };
-            let verb = match facts.level {
-                ChangeLevel::Start => "start",
-                ChangeLevel::Wait => "await",
-                _ => "roll",
-            };
-            let kind = StepKind::Roll(roll::roll(facts, members.clone(), manner));
-            let reason = start.reason.map_or_else(|| facts.reasons.clone(), |reason| vec![reason.clone()]);
-            let mut draft = StepDraft::new(format!("{verb} {}", facts.id()), kind, reason).in_wave(start.wave);
-            draft.no_return = facts.no_return();
-            draft
-        };
-        let drafts = group.iter().map(draft).collect();
-        self.sequence.group(drafts);
     }
 }

@@ -10,6 +10,7 @@ mod rollback;
 mod schema;
 mod settings;
 mod stale;
+mod starts;
 mod systemd;
 pub(crate) mod world;
 

@@ -21,6 +21,10 @@ pub struct Behaviour {
     pub operation: Duration,
     /// Whether leadership may move whenever a member stops.
     pub leaders_move: bool,
+    /// Whether no member serves until each role of its service has one up, as when one role stores the accounts of all.
+    pub serves_with_all_roles: bool,
+    /// Whether a service is unhealthy while any member with data is missing, expected or not.
+    pub healthy_with_all_data: bool,
 }
 
 impl Default for Behaviour {
@@ -34,6 +38,8 @@ impl Default for Behaviour {
             transfer: Duration::from_millis(400),
             operation: Duration::from_millis(5),
             leaders_move: false,
+            serves_with_all_roles: false,
+            healthy_with_all_data: false,
         }
     }
 }

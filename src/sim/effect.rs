@@ -299,11 +299,10 @@ impl SimHost {
                 simulated.reload_owed = true;
             }
         }
-        let on_trial =
-            simulated.trial.is_some() && simulated.trial == simulated.current && simulated.previous.is_some();
+        let on_trial = simulated.trial == simulated.current;
         if simulated.previous == Some(to) {
             (simulated.previous, simulated.trial) = (None, None);
-        } else if simulated.current.is_some_and(|current| current != to) {
+        } else if simulated.current != Some(to) {
             simulated.previous = if on_trial { simulated.previous } else { simulated.current };
             simulated.trial = Some(to);
         }

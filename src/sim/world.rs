@@ -195,9 +195,14 @@ impl SimWorld {
     pub(crate) fn ready(&self) -> BTreeSet<InstanceId> {
         let up: BTreeSet<&InstanceId> =
             self.members.keys().filter(|id| self.is_up(id) && self.is_compatible(id)).collect();
-        let without_majority = self.without_majority(&up);
+        let mut incomplete = self.without_majority(&up);
+        if self.behaviour.serves_with_all_roles {
+            let roles_up: BTreeSet<_> = up.iter().map(|id| &id.role).collect();
+            let missing = self.members.iter().filter(|(id, member)| member.declared && !roles_up.contains(&id.role));
+            incomplete.extend(missing.map(|(_, member)| &member.service));
+        }
         let serves =
-            |id: &&InstanceId| self.members.get(*id).is_some_and(|member| !without_majority.contains(&member.service));
+            |id: &&InstanceId| self.members.get(*id).is_some_and(|member| !incomplete.contains(&member.service));
         up.iter().copied().filter(serves).cloned().collect()
     }
 
@@ -238,7 +243,11 @@ impl SimWorld {
             return Err(format!("{id} ails"));
         }
         let ready = self.ready();
-        if let Some(missing) = members.iter().find(|id| !ready.contains(id)) {
+        let is_needed = |id: &InstanceId, member: &SimMember| {
+            self.behaviour.healthy_with_all_data && member.service == *service && self.exists(id)
+        };
+        let with_data = self.members.iter().filter(|(id, member)| is_needed(id, member)).map(|(id, _)| id);
+        if let Some(missing) = members.iter().chain(with_data).find(|id| !ready.contains(id)) {
             return Err(format!("{missing} does not serve"));
         }
         for id in ready.iter().filter(|id| self.members.get(*id).is_some_and(|member| member.service == *service)) {

@@ -81,6 +81,7 @@ mod secret_files;
 mod software;
 mod ssh_host;
 mod stand_ins;
+mod starts;
 mod taken_over;
 mod tidy;
 mod unhealthy;

@@ -1,0 +1,194 @@
+//! The steps for instances that do not serve: a service that runs nowhere, and the broken instances of one that runs.
+//!
+//! They may need each other: voters a majority, and one tier the data of another. So all of them get their start or their
+//! correction before any of them is judged.
+
+use super::facts::{ChangeLevel, Facts, InstanceState};
+use super::roll::{self, RollOptions};
+use super::sequence::StepDraft;
+use super::service::Service;
+use super::waves::Waves;
+use super::{Members, Note, Reason, Roll, StepKind, Wave};
+
+/// How many steps `esapply` runs at a time. More instances can't wait for each other in the steps that start them.
+const MOST_WAITING: usize = 50;
+
+/// Instances of one service that do not serve.
+#[derive(Default)]
+struct Broken<'p, 'a> {
+    /// They do not run.
+    stopped: Vec<&'p Facts<'a>>,
+    /// They run, and have a change.
+    stuck: Vec<&'p Facts<'a>>,
+    /// They run as declared.
+    waiting: Vec<&'p Facts<'a>>,
+}
+
+impl<'p, 'a> Broken<'p, 'a> {
+    fn all(&self) -> Vec<&'p Facts<'a>> {
+        [&self.stopped[..], &self.stuck, &self.waiting].concat()
+    }
+}
+
+/// Why instances are started, and how.
+#[derive(Clone, Copy)]
+struct Start<'r> {
+    wave: Wave,
+    manner: RollOptions,
+    /// The reason of all of them; `None` when each has its own.
+    reason: Option<&'r Reason>,
+}
+
+impl Start<'_> {
+    /// The step with all actions of an instance.
+    fn step(&self, facts: &Facts<'_>, members: &Members) -> StepDraft {
+        self.draft(facts, roll::roll(facts, members.clone(), self.manner))
+    }
+
+    fn draft(&self, facts: &Facts<'_>, roll: Roll) -> StepDraft {
+        let verb = match facts.level {
+            ChangeLevel::Start => "start",
+            ChangeLevel::Wait => "await",
+            _ => "roll",
+        };
+        let reason = self.reason.map_or_else(|| facts.reasons.clone(), |reason| vec![reason.clone()]);
+        let draft = StepDraft::new(format!("{verb} {}", facts.id()), StepKind::Roll(roll), reason);
+        StepDraft { no_return: facts.no_return(), ..draft.in_wave(self.wave) }
+    }
+
+    /// The step that waits for an instance which an earlier step has started.
+    fn wait(&self, facts: &Facts<'_>, members: &Members) -> StepDraft {
+        if facts.level == ChangeLevel::Wait {
+            return self.step(facts, members);
+        }
+        let kind = StepKind::Roll(roll::await_only(facts, members.clone()));
+        StepDraft::new(format!("await {}", facts.id()), kind, vec![Reason::Follows]).in_wave(self.wave)
+    }
+}
+
+impl<'p, 'a> Service<'p, 'a> {
+    /// Starts a service that runs nowhere.
+    pub(super) fn bootstrap(&mut self, work: &[&'p Facts<'a>]) {
+        let is_observed = self.instances().all(|facts| facts.state != InstanceState::Unseen);
+        let has_data = self.instances().any(|facts| facts.observed.is_some_and(|observed| observed.has_data));
+        let first = is_observed && !has_data;
+        let reason = if first { Reason::New } else { Reason::Revived };
+        let manner = RollOptions { first, ..self.manner() };
+        let broken = Broken { stopped: work.to_vec(), ..Broken::default() };
+        self.bring_up(&broken, Start { wave: Wave::Bootstrap, manner, reason: Some(&reason) });
+    }
+
+    /// Repairs the instances that do not serve, together. Then those on trial, those that may serve although they are not
+    /// ready, and those without a supervisor.
+    pub(super) fn repair(&mut self, work: &[&'p Facts<'a>]) {
+        let with = |is_wanted: fn(&Facts<'_>) -> bool| work.iter().copied().filter(move |facts| is_wanted(facts));
+        let (on_trial, waiting): (Vec<_>, Vec<_>) =
+            with(|facts| facts.level == ChangeLevel::Wait).partition(|facts| facts.is_up());
+        let (doubtful, stuck): (Vec<_>, Vec<_>) =
+            with(|facts| facts.state == InstanceState::NotReady && facts.level >= ChangeLevel::Place)
+                .partition(|facts| self.may_serve(facts));
+        self.notes.extend(waiting.iter().copied().map(waited_for));
+        let broken = Broken { stopped: with(|facts| facts.level == ChangeLevel::Start).collect(), stuck, waiting };
+        match broken.all().as_slice() {
+            [] => {}
+            [only] => self.repair_batch(&[only]),
+            _ => self.bring_up(&broken, Start { wave: Wave::Repair, manner: self.manner(), reason: None }),
+        }
+        for facts in on_trial {
+            self.repair_batch(&[facts]);
+        }
+        for batch in doubtful.chunks(self.batch()) {
+            self.repair_batch(batch);
+        }
+        let restarted: Vec<&Facts<'a>> = work.iter().copied().filter(|facts| facts.is_repaired_by_restart()).collect();
+        if !restarted.is_empty() {
+            Waves::one_by_one(self, &restarted);
+        }
+    }
+
+    /// Whether an instance that is not ready may have clients: it can't be probed, or its service is healthy with it. To
+    /// restart all such instances together could be an outage.
+    fn may_serve(&self, facts: &Facts<'_>) -> bool {
+        self.known.input.inventory.services.get(&self.declared.name).is_some_and(|answers| {
+            answers.ready.get(facts.id()).is_some_and(|verdict| verdict.unknown)
+                || answers.healthy.as_ref().is_some_and(|verdict| verdict.holds)
+        })
+    }
+
+    /// Starts or corrects all of the instances, waits until each is ready, and then until the service is healthy.
+    fn bring_up(&mut self, broken: &Broken<'p, 'a>, start: Start<'_>) {
+        let all = broken.all();
+        let Some(first) = all.first() else { return };
+        let waits_apart =
+            all.len() > MOST_WAITING || all.iter().any(|facts| facts.declared.tier != first.declared.tier);
+        // A rollback holds its role at the previous generation. Among several roles, the one that fails its gate need not
+        // be the one with the mistake.
+        let has_several_roles = all.iter().any(|facts| facts.id().role != first.id().role);
+        let no_rollback = start.manner.no_rollback || waits_apart || has_several_roles;
+        let start = Start { manner: RollOptions { gated_apart: true, no_rollback, ..start.manner }, ..start };
+        let tiers = self.startable_tiers(&broken.stopped);
+        self.up.extend(all.iter().map(|facts| facts.id().clone()));
+        let members = self.members();
+        if waits_apart {
+            let launch =
+                |facts: &&Facts<'_>| start.draft(facts, roll::without_gates(facts, members.clone(), start.manner));
+            // Stuck instances come last: one that has recovered meanwhile waits for the others before it stops.
+            for group in tiers.iter().chain([&broken.stuck]) {
+                self.sequence.group(group.iter().map(launch).collect());
+            }
+            let awaited = tiers.iter().flatten().chain(&broken.stuck).chain(&broken.waiting);
+            self.sequence.group(awaited.map(|facts| start.wait(facts, &members)).collect());
+        } else {
+            let changed = broken.stopped.iter().chain(&broken.stuck);
+            self.sequence.group(changed.map(|facts| start.step(facts, &members)).collect());
+            self.sequence.group(broken.waiting.iter().map(|facts| start.step(facts, &members)).collect());
+        }
+        self.add_healthy_gate();
+    }
+
+    /// The tiers of some instances, in order. A tier starts together with the next one until there is a majority of the
+    /// voters.
+    fn startable_tiers(&self, instances: &[&'p Facts<'a>]) -> Vec<Vec<&'p Facts<'a>>> {
+        let is_voter = |facts: &&Facts<'_>| facts.declared.votes;
+        let majority = match self.instances().filter(is_voter).count() {
+            0 => 0,
+            voters => voters / 2 + 1,
+        };
+        let mut voters_up = self.instances().filter(is_voter).filter(|facts| self.up.contains(facts.id())).count();
+        let mut tiers: Vec<Vec<&'p Facts<'a>>> = Vec::new();
+        let mut can_start_next = true;
+        for stage in &self.tiers {
+            let tier: Vec<&'p Facts<'a>> = instances.iter().copied().filter(|facts| stage.has(facts.id())).collect();
+            voters_up += tier.iter().copied().filter(is_voter).count();
+            match tiers.last_mut() {
+                _ if tier.is_empty() => {}
+                Some(previous) if !can_start_next => previous.extend(tier),
+                _ => tiers.push(tier),
+            }
+            can_start_next = voters_up >= majority;
+        }
+        tiers
+    }
+
+    /// Repairs some instances at the same time, each with its own gates. All of them are up at these gates.
+    fn repair_batch(&mut self, batch: &[&Facts<'_>]) {
+        self.up.extend(batch.iter().map(|facts| facts.id().clone()));
+        let (members, manner, soak) = (self.members(), self.manner(), self.known.input.platform.rollout.soak);
+        let step = |facts: &&Facts<'_>| {
+            // An instance that an interrupted run was changing is watched like a canary, which it may have been. That
+            // works only for a single one: it would take the restarts of others for its own failure.
+            let is_watched = batch.len() == 1 && (facts.on_trial() || facts.replaces_generation());
+            let manner = RollOptions { soak: is_watched.then_some(soak), ..manner };
+            Start { wave: Wave::Repair, manner, reason: None }.step(facts, &members)
+        };
+        self.sequence.group(batch.iter().map(step).collect());
+    }
+}
+
+fn waited_for(facts: &Facts<'_>) -> Note {
+    let says = facts.reasons.iter().find_map(|reason| match reason {
+        Reason::NotReady(says) => Some(says.clone()),
+        _ => None,
+    });
+    Note::WaitedFor { instance: facts.id().clone(), says: says.unwrap_or_default() }
+}

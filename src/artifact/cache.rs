@@ -9,6 +9,7 @@ use super::bundle::BundleLayout;
 use crate::lock::LockedFile;
 use crate::model::Bundle;
 use crate::model::Digest;
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 use std::fs::{self, File};
@@ -47,6 +48,12 @@ pub(super) struct StoredFile {
 
 impl From<&StoredFile> for LockedFile {
     fn from(file: &StoredFile) -> Self {
+        Self { name: file.name.clone(), sha256: file.sha256, size: file.size }
+    }
+}
+
+impl From<&LockedFile> for StoredFile {
+    fn from(file: &LockedFile) -> Self {
         Self { name: file.name.clone(), sha256: file.sha256, size: file.size }
     }
 }
@@ -164,7 +171,7 @@ impl Cache {
 
     /// The recipe of a bundle that was made on this machine.
     pub(super) fn made(&self, bundle: Digest) -> Option<BundleRecipe> {
-        self.recorded(&bundle.to_string()).filter(|made| made.bundle == bundle)
+        self.recorded(&bundle.to_string()).filter(|made: &BundleRecipe| made.bundle == bundle)
     }
 
     /// The bundle that a source has delivered before. `source` is its whole text, as [`super::recipe::Recipe::fixed`]
@@ -178,14 +185,30 @@ impl Cache {
         self.record(&format!("source-{}", Digest::of(source.as_bytes())), made)
     }
 
-    fn record(&self, name: &str, made: &BundleRecipe) -> Result<(), ArtifactError> {
+    /// Where an unfinished download stays. `identity` has its checksum.
+    pub(super) fn partial_path(&self, identity: &str) -> PathBuf {
+        self.root.join(format!("{ASIDE}download-{}", Digest::of(identity.as_bytes())))
+    }
+
+    /// The file that a download with this identity gave, if the cache still has it.
+    pub(super) fn downloaded_before(&self, identity: &str) -> Option<LockedFile> {
+        let stored: StoredFile = self.recorded(&format!("download-{}", Digest::of(identity.as_bytes())))?;
+        Some(LockedFile::from(&stored)).filter(|file| self.has_file(file))
+    }
+
+    /// Remembers the file of a download.
+    pub(super) fn remember_download(&self, identity: &str, file: &LockedFile) -> Result<(), ArtifactError> {
+        self.record(&format!("download-{}", Digest::of(identity.as_bytes())), &StoredFile::from(file))
+    }
+
+    fn record(&self, name: &str, made: &impl Serialize) -> Result<(), ArtifactError> {
         let path = self.records().join(format!("{name}.json"));
         let text = serde_json::to_vec(made).map_err(|error| ArtifactError::disk("write", &path)(error.into()))?;
         write_whole(&path, &text)
     }
 
     /// A damaged record counts as missing: it is written again.
-    fn recorded(&self, name: &str) -> Option<BundleRecipe> {
+    fn recorded<T: DeserializeOwned>(&self, name: &str) -> Option<T> {
         let path = self.records().join(format!("{name}.json"));
         let mut text = Vec::new();
         File::open(path).ok()?.take(4 * 1024 * 1024).read_to_end(&mut text).ok()?;
@@ -198,6 +221,13 @@ pub fn write_whole(path: &Path, bytes: &[u8]) -> Result<(), ArtifactError> {
     let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
     let mut aside = aside(folder)?;
     aside.write_all(bytes).map_err(ArtifactError::disk("write", path))?;
+    place(aside, path)
+}
+
+/// Copies a file as [`write_whole`] writes one.
+pub(super) fn copy_whole(mut from: File, path: &Path) -> Result<(), ArtifactError> {
+    let mut aside = aside(path.parent().unwrap_or(Path::new(".")))?;
+    io::copy(&mut from, aside.as_file_mut()).map_err(ArtifactError::disk("write", path))?;
     place(aside, path)
 }
 

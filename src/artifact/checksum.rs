@@ -2,9 +2,9 @@
 
 use super::ArtifactError;
 use sha1::Sha1;
-use sha2::{Digest, Sha512};
+use sha2::{Digest, Sha256, Sha512};
 use std::fmt::Write as _;
-use std::fs::File;
+use std::fs::{self, File};
 use std::io::{self, Read as _};
 use std::path::Path;
 
@@ -12,14 +12,32 @@ use std::path::Path;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Algorithm {
     Sha1,
+    Sha256,
     Sha512,
 }
 
+/// A checksum that a file must have.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct PublishedChecksum {
+    pub(super) algorithm: Algorithm,
+    /// In lower case.
+    pub(super) digits: String,
+    /// Its file or address.
+    pub(super) publisher: String,
+}
+
 impl Algorithm {
+    /// The algorithm that the suffix of a checksum file names, such as `.sha512` or `.sha256.txt`.
+    pub(super) fn named_in(suffix: &str) -> Option<Self> {
+        let is_named = |algorithm: &Self| suffix.split('.').any(|part| part == algorithm.name());
+        [Self::Sha512, Self::Sha256, Self::Sha1].into_iter().find(is_named)
+    }
+
     /// The suffix of a checksum file.
     pub(super) const fn extension(self) -> &'static str {
         match self {
             Self::Sha1 => ".sha1",
+            Self::Sha256 => ".sha256",
             Self::Sha512 => ".sha512",
         }
     }
@@ -27,6 +45,7 @@ impl Algorithm {
     const fn name(self) -> &'static str {
         match self {
             Self::Sha1 => "sha1",
+            Self::Sha256 => "sha256",
             Self::Sha512 => "sha512",
         }
     }
@@ -34,6 +53,7 @@ impl Algorithm {
     const fn digits(self) -> usize {
         match self {
             Self::Sha1 => 40,
+            Self::Sha256 => 64,
             Self::Sha512 => 128,
         }
     }
@@ -41,6 +61,7 @@ impl Algorithm {
     fn of(self, path: &Path) -> io::Result<String> {
         match self {
             Self::Sha1 => hash::<Sha1>(path),
+            Self::Sha256 => hash::<Sha256>(path),
             Self::Sha512 => hash::<Sha512>(path),
         }
     }
@@ -74,24 +95,30 @@ pub(super) fn published(text: &str, algorithm: Algorithm) -> Option<String> {
     first.into_iter().chain(after_name).find(is_checksum).map(|word| word.to_ascii_lowercase())
 }
 
-/// Compares a file with its published checksum.
-pub(super) fn compare(
-    path: &Path,
-    algorithm: Algorithm,
-    published: &str,
-    publisher: &str,
-) -> Result<(), ArtifactError> {
-    let found = algorithm.of(path).map_err(ArtifactError::disk("read", path))?;
-    if found.eq_ignore_ascii_case(published) {
+/// Compares a file with the checksum in the file `sums`, if that exists and has one.
+pub(super) fn compare_with_file(path: &Path, sums: &Path, algorithm: Algorithm) -> Result<(), ArtifactError> {
+    let Some(digits) = fs::read_to_string(sums).ok().and_then(|text| published(&text, algorithm)) else {
         return Ok(());
+    };
+    let published = PublishedChecksum { algorithm, digits, publisher: sums.display().to_string() };
+    published.compare(path, &path.display().to_string())
+}
+
+impl PublishedChecksum {
+    /// Compares the file at `path`, which an error calls `name`.
+    pub(super) fn compare(&self, path: &Path, name: &str) -> Result<(), ArtifactError> {
+        let found = self.algorithm.of(path).map_err(ArtifactError::disk("read", path))?;
+        if found == self.digits {
+            return Ok(());
+        }
+        Err(ArtifactError::Checksum {
+            file: name.to_owned(),
+            algorithm: self.algorithm.name(),
+            found,
+            published: self.digits.clone(),
+            publisher: self.publisher.clone(),
+        })
     }
-    Err(ArtifactError::Checksum {
-        file: path.display().to_string(),
-        algorithm: algorithm.name(),
-        found,
-        published: published.to_owned(),
-        publisher: publisher.to_owned(),
-    })
 }
 
 #[cfg(test)]

@@ -8,7 +8,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::process::{ExitStatus, Stdio};
 use std::time::Duration;
-use tokio::io::{AsyncBufReadExt as _, AsyncRead, AsyncReadExt as _, BufReader};
+use tokio::io::{AsyncBufReadExt as _, AsyncRead, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::process::{Child, ChildStdout, Command};
 
 /// Lines of a client that are kept.
@@ -29,15 +29,29 @@ pub struct Clients {
     pub apt_get: PathBuf,
     /// curl.
     pub curl: PathBuf,
+    /// The clients of conda packages; the first one that is installed is used.
+    pub conda: Vec<PathBuf>,
     /// How long one call may take.
     pub limit: Duration,
+    /// How long a download waits for a connection. It waits three times as long for data.
+    pub patience: Duration,
+    /// The time before a download is tried again. It grows with each failure.
+    pub pause: Duration,
 }
 
 impl Default for Clients {
     fn default() -> Self {
         let named = PathBuf::from;
-        let limit = Duration::from_mins(20);
-        Self { mvn: named("mvn"), python: named("python3"), apt_get: named("apt-get"), curl: named("curl"), limit }
+        Self {
+            mvn: named("mvn"),
+            python: named("python3"),
+            apt_get: named("apt-get"),
+            curl: named("curl"),
+            conda: vec![named("micromamba"), named("mamba"), named("conda")],
+            limit: Duration::from_mins(20),
+            patience: Duration::from_secs(20),
+            pause: Duration::from_secs(1),
+        }
     }
 }
 
@@ -86,11 +100,12 @@ fn last_output(last: &[String]) -> String {
 }
 
 /// A call of a client.
-#[derive(Debug)]
 pub(super) struct ClientCall<'a> {
     program: &'a Path,
     install: &'static str,
     args: Vec<OsString>,
+    variables: Vec<(&'static str, OsString)>,
+    input: String,
     folder: &'a Path,
     limit: Duration,
 }
@@ -110,13 +125,24 @@ impl Drop for ClientProcesses {
 impl<'a> ClientCall<'a> {
     /// A call of `program` inside `folder`.
     pub(super) fn new(program: &'a Path, install: &'static str, folder: &'a Path, limit: Duration) -> Self {
-        Self { program, install, args: Vec::new(), folder, limit }
+        Self { program, install, args: Vec::new(), variables: Vec::new(), input: String::new(), folder, limit }
     }
 
     /// Adds words.
     pub(super) fn args<W: AsRef<OsStr>>(mut self, words: impl IntoIterator<Item = W>) -> Self {
         self.args.extend(words.into_iter().map(|word| word.as_ref().to_owned()));
         self
+    }
+
+    /// Adds a variable to its environment.
+    pub(super) fn variable(mut self, name: &'static str, value: impl Into<OsString>) -> Self {
+        self.variables.push((name, value.into()));
+        self
+    }
+
+    /// Sets its standard input.
+    pub(super) fn input(self, input: String) -> Self {
+        Self { input, ..self }
     }
 
     /// Runs it to its end.
@@ -140,7 +166,14 @@ impl<'a> ClientCall<'a> {
         let closed = || io::Error::other("its output is closed");
         let stdout = child.stdout.take().ok_or_else(closed).map_err(broken)?;
         let stderr = child.stderr.take().ok_or_else(closed).map_err(broken)?;
-        let work = async { tokio::try_join!(sink(stdout), last_lines(stderr), child.wait()) };
+        let stdin = child.stdin.take();
+        let work = async {
+            if let Some(mut stdin) = stdin {
+                // A client that ends without reading explains that in its own output.
+                let _ = stdin.write_all(self.input.as_bytes()).await;
+            }
+            tokio::try_join!(sink(stdout), last_lines(stderr), child.wait())
+        };
         let Ok(ended) = tokio::time::timeout(self.limit, work).await else {
             return Err(ClientError::Slow { program, within: self.limit });
         };
@@ -157,7 +190,8 @@ impl<'a> ClientCall<'a> {
         Command::new(self.program)
             .args(&self.args)
             .current_dir(self.folder)
-            .stdin(Stdio::null())
+            .envs(self.variables.iter().cloned())
+            .stdin(if self.input.is_empty() { Stdio::null() } else { Stdio::piped() })
             .stdout(Stdio::piped())
             .stderr(Stdio::piped())
             .process_group(0)
@@ -198,5 +232,18 @@ fn plain(line: &str) -> String {
             c => text.push(c),
         }
     }
-    printable(&text, 400)
+    printable(&without_passwords(&text), 400)
+}
+
+/// The text with `***` for the user and password of each address in it. A proxy's address may lack its protocol.
+pub(super) fn without_passwords(text: &str) -> String {
+    let hide = |word: &str| {
+        let Some((before, host)) = word.rsplit_once('@') else { return word.to_owned() };
+        match before.split_once("://") {
+            Some((protocol, _)) => format!("{protocol}://***@{host}"),
+            None if before.contains(':') => format!("***@{host}"),
+            None => word.to_owned(),
+        }
+    };
+    text.split(' ').map(hide).collect::<Vec<_>>().join(" ")
 }

@@ -83,6 +83,36 @@ pub enum ArtifactError {
         /// The checksum's file or address.
         publisher: String,
     },
+    /// A download failed.
+    #[error("{address} {fault}")]
+    Download {
+        /// The address that was asked, without a password.
+        address: String,
+        /// What went wrong.
+        fault: DownloadFault,
+    },
+    /// A file in the folder of an export is not the locked one.
+    #[error(
+        "{} is damaged: its sha256 is {found}\nhelp: copy the folder again, or write it again with `esplan lock --export`",
+        .path.display()
+    )]
+    DamagedExport {
+        /// The file; its name has the locked digest.
+        path: PathBuf,
+        /// The digest of its bytes.
+        found: Digest,
+    },
+    /// The cache has a bundle, but not the files that it was made of.
+    #[error(
+        "can't export {file}: the cache does not have it\nhelp: remove {}, and run the command again",
+        .bundle.display()
+    )]
+    NotExportable {
+        /// The missing file.
+        file: String,
+        /// The bundle; without it, its files are fetched again.
+        bundle: PathBuf,
+    },
     /// A download is larger than allowed.
     #[error("{file} has more than {limit} bytes")]
     TooLarge {
@@ -119,6 +149,34 @@ pub enum ArtifactError {
     Interrupted,
 }
 
+/// Why a download failed. The texts are reasons that a server or curl gave.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum DownloadFault {
+    /// The server does not have the file.
+    #[error("is not there: {0}")]
+    Absent(String),
+    /// The server gave no usable answer.
+    #[error("can't be reached: {0}")]
+    Unreachable(String),
+    /// The server or the proxy wants other credentials.
+    #[error("needs a login: {0}\nhelp: correct the user and password in the address of the mirror or the proxy")]
+    Denied(String),
+    /// The server has the file, but all attempts failed.
+    #[error("was not downloaded completely: {0}\nhelp: run `esplan lock` again to continue")]
+    Unfinished(String),
+    /// The server has the file, but no checksum with these suffixes.
+    #[error(
+        "has no checksum beside it\nhelp: copy the vendor's {0} file to the mirror, or put the download into install/"
+    )]
+    NoChecksum(String),
+    /// HTML came in place of the file.
+    #[error("is a web page, not the file\nhelp: open the address in a browser; a proxy or the mirror may want a login")]
+    WebPage,
+    /// A checksum file or a list of releases has something else in it.
+    #[error("does not contain {0}\nhelp: compare it with the vendor's file")]
+    WrongContent(&'static str),
+}
+
 impl From<ClientError> for ArtifactError {
     fn from(error: ClientError) -> Self {
         Self::Client(Arc::new(error))
@@ -126,6 +184,16 @@ impl From<ClientError> for ArtifactError {
 }
 
 impl ArtifactError {
+    /// Whether later sources must not be tried. This source has the software, or hides whether it has; a later one
+    /// would lock another build only because of a passing fault.
+    pub fn ends_search(&self) -> bool {
+        match self {
+            Self::Download { fault, .. } => !matches!(fault, DownloadFault::Absent(_) | DownloadFault::Unreachable(_)),
+            Self::Checksum { .. } => true,
+            _ => false,
+        }
+    }
+
     /// Adds the action and the file to an I/O error.
     pub(super) fn disk(action: &'static str, path: &Path) -> impl FnOnce(io::Error) -> Self {
         let path = path.to_owned();

@@ -5,7 +5,7 @@ use super::describe::describe;
 use super::fetch::Fetcher;
 use super::needed_artifacts::{ArtifactModules, BadNeed, NeededArtifact, needs};
 use super::resolve::{Reporter, Unobtainable, resolve};
-use super::{ArtifactError, Cache, Clients};
+use super::{ArtifactError, Cache, Clients, Downloads};
 use crate::lock::{Lock, LockKey};
 use crate::model::Cluster;
 use std::path::PathBuf;
@@ -26,6 +26,8 @@ pub struct LockRequest<'a> {
     pub vendor: &'a [PathBuf],
     /// The programs that fetch.
     pub clients: &'a Clients,
+    /// The mirror and the progress of downloads.
+    pub downloads: &'a Downloads,
 }
 
 /// Why there is no lock.
@@ -53,7 +55,13 @@ pub enum LockError {
 /// # Errors
 /// All mistakes in the files, or all artifacts that no source delivered.
 pub async fn lock(cache: &Cache, request: &LockRequest<'_>, report: Reporter<'_>) -> Result<Lock, LockError> {
-    let fetcher = Fetcher { cache, clients: request.clients, vendor: request.vendor, limit: MAX_FILE };
+    let fetcher = Fetcher {
+        cache,
+        clients: request.clients,
+        downloads: request.downloads,
+        vendor: request.vendor,
+        limit: MAX_FILE,
+    };
     let mut outcome = LockOutcome::default();
     // Software can contain what it requires, so each round may show more that is needed.
     loop {

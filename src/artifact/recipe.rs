@@ -2,6 +2,8 @@
 //! into XML and into paths.
 
 use super::bundle::{BundleLayout, inner_path};
+use super::checksum::Algorithm;
+use super::downloads::host_in;
 use crate::expr;
 use crate::model::{ArtifactSource, Processor, SourceKind, Template, Version};
 use serde_json::json;
@@ -33,11 +35,40 @@ pub(super) struct Recipe {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum RecipeKind {
     File { name: String },
-    Url { url: String, sha512: Option<String> },
+    Url(Download),
+    Conda { packages: Vec<CondaPackage> },
     Maven { coordinates: Vec<Coordinate>, with_dependencies: bool },
     Pypi { requirements: Vec<String> },
     Deb { package: String },
     System { program: String },
+}
+
+/// A file of a vendor's site.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Download {
+    /// With `listed_at`, a pattern.
+    pub(super) url: String,
+    /// The address of a list of releases.
+    pub(super) listed_at: Option<String>,
+    pub(super) checksum: ChecksumSource,
+}
+
+/// Where the checksum of a download is.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) enum ChecksumSource {
+    /// In the module.
+    Sha512(String),
+    /// In a file with one of these suffixes.
+    Beside(Vec<(String, Algorithm)>),
+    /// The module does not say.
+    IfPublished,
+}
+
+/// One version of a package of conda-forge.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct CondaPackage {
+    pub(super) name: String,
+    pub(super) version: String,
 }
 
 /// Maven's name of an artifact.
@@ -93,9 +124,14 @@ impl Recipe {
         };
         let kind = match &source.kind {
             SourceKind::File { name } => RecipeKind::File { name: file_name(text(name)?)? },
-            SourceKind::Url { url, sha512 } => {
-                let sha512 = sha512.as_deref().map(hexadecimal).transpose()?;
-                RecipeKind::Url { url: address(text(url)?)?, sha512 }
+            SourceKind::Url { url, sha512, checksum, listed_at } => RecipeKind::Url(Download {
+                url: address(text(url)?)?,
+                listed_at: listed_at.as_ref().map(|list| address(text(list)?)).transpose()?,
+                checksum: ChecksumSource::parse(sha512.as_deref(), checksum.as_deref())?,
+            }),
+            SourceKind::Conda { packages } => {
+                let parse = |template| CondaPackage::parse(&text(template)?);
+                RecipeKind::Conda { packages: packages.iter().map(parse).collect::<Result<_, _>>()? }
             }
             SourceKind::Maven { coordinates, with_dependencies } => {
                 let parse = |template| Coordinate::parse(&text(template)?);
@@ -110,7 +146,8 @@ impl Recipe {
             SourceKind::Deb { package } => RecipeKind::Deb { package: package_name(text(package)?)? },
             SourceKind::System { program } => RecipeKind::System { program: program_name(text(program)?)? },
         };
-        let asks_for_processor = matches!(kind, RecipeKind::Pypi { .. } | RecipeKind::Deb { .. });
+        let asks_for_processor =
+            matches!(kind, RecipeKind::Conda { .. } | RecipeKind::Pypi { .. } | RecipeKind::Deb { .. });
         let processor = if asks_for_processor { subject.processor } else { Processor::default() };
         Ok(Some(Self { kind, layout, processor, unofficial: source.unofficial.clone() }))
     }
@@ -118,10 +155,14 @@ impl Recipe {
     /// The whole text of the source, if it always means the same bytes.
     pub(super) fn fixed(&self) -> Option<String> {
         match &self.kind {
-            RecipeKind::Pypi { .. } if !self.processor.is_default() => Some(format!("{self} for {}", self.processor)),
-            RecipeKind::Maven { .. } | RecipeKind::Pypi { .. } => Some(self.to_string()),
-            RecipeKind::Url { sha512, .. } => sha512.as_ref().map(|sum| format!("{self} sha512={sum}")),
-            RecipeKind::File { .. } | RecipeKind::Deb { .. } | RecipeKind::System { .. } => None,
+            RecipeKind::Conda { .. } | RecipeKind::Pypi { .. } if !self.processor.is_default() => {
+                Some(format!("{self} for {}", self.processor))
+            }
+            RecipeKind::Conda { .. } | RecipeKind::Maven { .. } | RecipeKind::Pypi { .. } => Some(self.to_string()),
+            RecipeKind::Url(Download { checksum: ChecksumSource::Sha512(sum), .. }) => {
+                Some(format!("{self} sha512={sum}"))
+            }
+            RecipeKind::File { .. } | RecipeKind::Url(_) | RecipeKind::Deb { .. } | RecipeKind::System { .. } => None,
         }
     }
 }
@@ -152,7 +193,11 @@ impl fmt::Display for Recipe {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.kind {
             RecipeKind::File { name } => write!(f, "file {name}")?,
-            RecipeKind::Url { url, .. } => write!(f, "url {url}")?,
+            RecipeKind::Url(download) => write!(f, "url {}", download.url)?,
+            RecipeKind::Conda { packages } => {
+                f.write_str("conda")?;
+                packages.iter().try_for_each(|package| write!(f, " {package}"))?;
+            }
             RecipeKind::Maven { coordinates, with_dependencies } => {
                 f.write_str("maven")?;
                 coordinates.iter().try_for_each(|coordinate| write!(f, " {coordinate}"))?;
@@ -171,6 +216,42 @@ impl fmt::Display for Recipe {
             write!(f, " without={}", self.layout.without.join(","))?;
         }
         Ok(())
+    }
+}
+
+impl ChecksumSource {
+    fn parse(sha512: Option<&str>, suffixes: Option<&str>) -> Result<Self, BadSource> {
+        let file = |suffix: &str| {
+            let is_plain = suffix.starts_with('.') && suffix.chars().all(|c| c.is_ascii_alphanumeric() || c == '.');
+            match Algorithm::named_in(suffix).filter(|_| is_plain) {
+                Some(algorithm) => Ok((suffix.to_owned(), algorithm)),
+                None => Err(bad(suffix, "is not a suffix with .sha512, .sha256 or .sha1 in it")),
+            }
+        };
+        match (sha512, suffixes) {
+            (None, None) => Ok(Self::IfPublished),
+            (Some(digits), None) => hexadecimal(digits).map(Self::Sha512),
+            (None, Some(suffixes)) => suffixes.split(' ').map(file).collect::<Result<_, _>>().map(Self::Beside),
+            (Some(_), Some(suffixes)) => Err(bad(suffixes, "is a second checksum; keep `sha512` or `checksum`")),
+        }
+    }
+}
+
+impl CondaPackage {
+    /// `name=version`, without a channel or a range.
+    fn parse(text: &str) -> Result<Self, BadSource> {
+        match text.split_once('=') {
+            Some((name, version)) if is_word(name, "._-") && is_word(version, ".+_-") => {
+                Ok(Self { name: name.to_owned(), version: version.to_owned() })
+            }
+            _ => Err(bad(text, "is not name=version")),
+        }
+    }
+}
+
+impl fmt::Display for CondaPackage {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}={}", self.name, self.version)
     }
 }
 
@@ -221,8 +302,8 @@ fn address(text: String) -> Result<String, BadSource> {
     if !known || text.len() > 2048 || text.chars().any(|c| c.is_control() || c.is_whitespace()) {
         return Err(bad(&text, "is not an http or https address"));
     }
-    let authority = text.split("://").nth(1).and_then(|rest| rest.split(['/', '?', '#']).next()).unwrap_or_default();
-    if authority.is_empty() || authority.contains('@') {
+    let authority = host_in(&text);
+    if authority.is_empty() || authority.contains(['@', '*']) {
         return Err(bad(
             authority,
             "is not a host; an address must not have a user or a password, because cluster.lock keeps it",
@@ -238,13 +319,15 @@ fn hexadecimal(text: &str) -> Result<String, BadSource> {
     Ok(text.to_ascii_lowercase())
 }
 
+/// Letters, digits and the `more` characters, which do not come first.
+fn is_word(text: &str, more: &str) -> bool {
+    text.starts_with(|c: char| c.is_ascii_alphanumeric())
+        && text.chars().all(|c| c.is_ascii_alphanumeric() || more.contains(c))
+}
+
 fn pinned(text: String) -> Result<String, BadSource> {
-    let word = |part: &str, more: &str| {
-        part.starts_with(|c: char| c.is_ascii_alphanumeric())
-            && part.chars().all(|c| c.is_ascii_alphanumeric() || more.contains(c))
-    };
     match text.split_once("==") {
-        Some((name, version)) if word(name, "._-") && word(version, ".+!-_") => Ok(text),
+        Some((name, version)) if is_word(name, "._-") && is_word(version, ".+!-_") => Ok(text),
         _ => Err(bad(&text, "is not name==version")),
     }
 }

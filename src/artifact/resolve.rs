@@ -106,6 +106,11 @@ pub(super) async fn resolve(
                     if !matches!(error, ArtifactError::Absent { .. }) {
                         report(LockEvent::Missed { what, source: source.clone(), why: error.to_string() });
                     }
+                    // For a locked artifact the search may go on: it accepts no other build.
+                    let is_export = matches!(error, ArtifactError::DamagedExport { .. });
+                    if is_export || (error.ends_search() && artifact.locked.is_none()) {
+                        artifact.left.clear();
+                    }
                     artifact.tries.push((source, error));
                     if artifact.left.is_empty() {
                         // What was locked stays locked: another machine may have it.
@@ -136,7 +141,7 @@ fn lock_available<'a>(
     for need in needs {
         let locked = existing.and_then(|lock| lock.artifacts.get(&need.key)).filter(|locked| still_fits(locked, &need));
         let kept = locked.cloned().filter(|locked| is_available(fetcher.cache, locked));
-        match kept.or_else(|| delivered_before(fetcher, &need, locked)) {
+        match kept.or_else(|| delivered_before(fetcher.cache, &need, first_source(fetcher, &need)?, locked)) {
             Some(kept) => {
                 report(LockEvent::Kept { what: need.key.to_string() });
                 lock.artifacts.insert(need.key, kept);
@@ -157,6 +162,14 @@ impl<'a> Missing<'a> {
         }
         Self { need, left, locked, tries: Vec::new() }
     }
+
+    fn locked_files(&self) -> &'a [LockedFile] {
+        self.locked.map_or(&[], |locked| &locked.files)
+    }
+
+    fn next_kind(&self) -> Option<&RecipeKind> {
+        self.left.front().map(|recipe| &recipe.kind)
+    }
 }
 
 /// Whether the module still has the source of a locked entry, and the same folder for it.
@@ -165,14 +178,17 @@ fn still_fits(locked: &Locked, need: &NeededArtifact) -> bool {
     same_place && need.recipes.iter().any(|recipe| recipe.to_string() == locked.source)
 }
 
-/// The artifact that the first source has delivered before, if the text of the source alone determines its bytes and
-/// the cache has them. Skips missing vendor files.
-fn delivered_before(fetcher: &Fetcher<'_>, need: &NeededArtifact, locked: Option<&Locked>) -> Option<Locked> {
-    let cache = fetcher.cache;
-    let recipe = need.recipes.iter().find(|recipe| match &recipe.kind {
+/// The first source that is not a missing vendor file.
+fn first_source<'a>(fetcher: &Fetcher<'_>, need: &'a NeededArtifact) -> Option<&'a Recipe> {
+    need.recipes.iter().find(|recipe| match &recipe.kind {
         RecipeKind::File { name } => fetcher.vendored(name).is_some(),
         _ => true,
-    })?;
+    })
+}
+
+/// The artifact that a source has delivered before, if the text of the source alone determines its bytes and the cache
+/// has them.
+fn delivered_before(cache: &Cache, need: &NeededArtifact, recipe: &Recipe, locked: Option<&Locked>) -> Option<Locked> {
     let made = cache.delivered_by(&recipe.fixed()?)?;
     let locked_now = entry(recipe, need, &made);
     let same = locked.is_none_or(|locked| (&locked.source, &locked.bundle) == (&locked_now.source, &locked_now.bundle));
@@ -197,32 +213,40 @@ struct TriedSource<'a> {
     outcome: Result<Locked, ArtifactError>,
 }
 
-/// Tries the next source of each missing artifact. As long as vendor files are next, only those are tried, and the
-/// others go to `waiting`: so as many artifacts of Maven as possible share one call. The other clients run at the same
-/// time.
+/// Tries the next source of each missing artifact. As long as vendor files are next, only those are tried, and Maven
+/// also waits for downloads: so as many of its artifacts as possible share one call. The artifacts that are not tried go
+/// to `waiting`. The other clients run at the same time.
 async fn try_next_sources<'a>(
     fetcher: &Fetcher<'_>,
     missing: Vec<Missing<'a>>,
     waiting: &mut Vec<Missing<'a>>,
     report: Reporter<'_>,
 ) -> Vec<TriedSource<'a>> {
-    let is_vendor_file = |artifact: &Missing<'_>| {
-        artifact.left.front().is_some_and(|recipe| matches!(recipe.kind, RecipeKind::File { .. }))
-    };
-    let only_vendor_files = missing.iter().any(is_vendor_file);
-    let mut maven = Vec::new();
-    let mut others = Vec::new();
+    let only_vendor_files =
+        missing.iter().any(|artifact| matches!(artifact.next_kind(), Some(RecipeKind::File { .. })));
+    let has_downloads = missing.iter().any(|artifact| matches!(artifact.next_kind(), Some(RecipeKind::Url(_))));
+    let (mut cached, mut maven, mut others) = (Vec::new(), Vec::new(), Vec::new());
     for mut artifact in missing {
-        if only_vendor_files && !is_vendor_file(&artifact) {
+        let waits = match artifact.next_kind() {
+            Some(RecipeKind::File { .. }) => false,
+            Some(RecipeKind::Maven { .. }) => only_vendor_files || has_downloads,
+            _ => only_vendor_files,
+        };
+        if waits {
             waiting.push(artifact);
             continue;
         }
         let Some(recipe) = artifact.left.pop_front() else { continue };
-        if !only_vendor_files {
+        if let Some(locked) = delivered_before(fetcher.cache, &artifact.need, &recipe, artifact.locked) {
+            cached.push(TriedSource { artifact, recipe, outcome: Ok(locked) });
+            continue;
+        }
+        let is_brought = fetcher.has_brought(artifact.locked_files());
+        if !only_vendor_files && !is_brought {
             report(LockEvent::Trying { what: artifact.need.key.to_string(), source: recipe.to_string() });
         }
         match recipe.kind {
-            RecipeKind::Maven { .. } => maven.push((artifact, recipe)),
+            RecipeKind::Maven { .. } if !is_brought => maven.push((artifact, recipe)),
             _ => others.push((artifact, recipe)),
         }
     }
@@ -238,14 +262,13 @@ async fn try_next_sources<'a>(
     };
     let from_others = stream::iter(others)
         .map(|(artifact, recipe)| async move {
-            let files = fetcher.fetch(&recipe).await;
+            let files = fetcher.fetch(&recipe, artifact.locked_files()).await;
             pack(fetcher, artifact, recipe, files).await
         })
         .buffered(AT_ONCE)
         .collect::<Vec<_>>();
-    let (mut tried, others) = futures::join!(from_maven, from_others);
-    tried.extend(others);
-    tried
+    let (from_maven, from_others) = futures::join!(from_maven, from_others);
+    cached.into_iter().chain(from_maven).chain(from_others).collect()
 }
 
 async fn pack<'a>(

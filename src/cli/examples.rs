@@ -13,7 +13,9 @@ Examples:
 pub(super) const LOCK: &str = "\
 Examples:
   esplan lock                          download what cluster.kdl names, and write cluster.lock
-  esplan lock --install ~/downloads    use a folder of vendor downloads instead of the network
+  esplan lock --mirror https://mirror  download https://HOST/PATH from https://mirror/HOST/PATH
+  esplan lock --export /media/stick    also copy all locked files, for a machine without a network
+  esplan lock --install /media/stick   use an export, or a folder of vendor downloads, instead of the network
   esplan lock --update-modules         pin the modules of this release, and show what they change";
 
 /// `esplan status`.

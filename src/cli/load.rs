@@ -89,9 +89,13 @@ pub(crate) fn read_with(
 
 /// `cluster.lock` with its digest; an absent one is empty.
 pub(crate) fn read_lock(common: &CommonFlags, sources: &mut Sources) -> Result<(Lock, Digest), CliError> {
-    let path = beside(&common.file, "cluster.lock");
+    read_lock_at(&beside(&common.file, "cluster.lock"), sources)
+}
+
+/// The same for a lock at another place.
+pub(crate) fn read_lock_at(path: &Path, sources: &mut Sources) -> Result<(Lock, Digest), CliError> {
     let shown = path.display().to_string();
-    let text = match std::fs::metadata(&path) {
+    let text = match std::fs::metadata(path) {
         Err(absent) if absent.kind() == std::io::ErrorKind::NotFound => return Ok((Lock::default(), Digest::of(b""))),
         Err(cause) => return Err(CliError::new(format!("{shown}: {cause}"))),
         Ok(meta) if meta.len() > LOCK_LIMIT => {
@@ -100,7 +104,7 @@ pub(crate) fn read_lock(common: &CommonFlags, sources: &mut Sources) -> Result<(
                 "write a new one: esplan lock",
             ));
         }
-        Ok(_) => std::fs::read_to_string(&path).map_err(|cause| CliError::new(format!("{shown}: {cause}")))?,
+        Ok(_) => std::fs::read_to_string(path).map_err(|cause| CliError::new(format!("{shown}: {cause}")))?,
     };
     let digest = Digest::of(text.as_bytes());
     let id = sources.add(&shown, text.clone());

@@ -5,10 +5,11 @@ use super::error::CliError;
 use super::exit::Exit;
 use super::flags::CommonFlags;
 use super::load::{self, LoadedFiles};
+use super::lock_progress::LockProgress;
 use super::terminal::Terminal;
 use super::world::open_cache;
 use super::{lock_warnings, lost_lock, pinned_modules};
-use crate::artifact::{self, Clients, LockError, LockEvent, Unobtainable};
+use crate::artifact::{self, Cache, Clients, Downloads, EXPORTED_LOCK, LockError, Mirror, Unobtainable};
 use crate::config::{ModuleFile, ModuleOrigin, Reach};
 use crate::lock::Lock;
 use crate::model::{Module, ModuleName, Version};
@@ -16,19 +17,24 @@ use crate::render::{self, DiffStyle, bytes, count};
 use indexmap::IndexMap;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex};
-use std::time::{Duration, Instant};
+use std::sync::Arc;
 
-/// How often the artifacts are named that are still being fetched.
-const REMIND_EVERY: Duration = Duration::from_secs(10);
+/// The variable that names a mirror when `--mirror` does not.
+const MIRROR_VARIABLE: &str = "ES_CLUSTER_MIRROR";
 
 /// Flags of `esplan lock`.
 #[derive(Debug, Clone, Default, clap::Args)]
 #[command(after_help = super::examples::LOCK)]
 pub struct LockFlags {
-    /// A folder of vendor downloads to search first.
+    /// A folder to search first: vendor downloads, or what --export has written.
     #[arg(long, value_name = "DIR")]
     pub install: Option<PathBuf>,
+    /// Download from this mirror of the vendors' sites. Default: the variable `ES_CLUSTER_MIRROR`.
+    #[arg(long, value_name = "URL")]
+    pub mirror: Option<String>,
+    /// Also copy all locked files into this folder, for --install on a machine without a network.
+    #[arg(long, value_name = "DIR")]
+    pub export: Option<PathBuf>,
     /// Pin the modules of the installed release, and show what they change.
     #[arg(long)]
     pub update_modules: bool,
@@ -52,24 +58,28 @@ pub(crate) async fn lock(common: &CommonFlags, flags: &LockFlags, terminal: &Ter
 
     let vendor_folders: Vec<PathBuf> =
         flags.install.iter().cloned().chain([load::beside(&common.file, "install")]).collect();
-    let kept = without_refreshed(&existing, &flags.refresh)?;
+    let mut kept = without_refreshed(&existing, &flags.refresh)?;
+    // An export brings the entries that this machine's lock does not have.
+    for folder in &vendor_folders {
+        let (exported, _) = load::read_lock_at(&folder.join(EXPORTED_LOCK), &mut sources)?;
+        for (key, locked) in exported.artifacts {
+            kept.artifacts.entry(key).or_insert(locked);
+        }
+    }
+    let downloads = Downloads::new(mirror(flags)?);
     let request = artifact::LockRequest {
         cluster: &loaded.cluster,
         modules: &loaded.modules,
         existing: Some(&kept),
         vendor: &vendor_folders,
         clients: &Clients::default(),
+        downloads: &downloads,
     };
-    let fetched_now = Mutex::new(BTreeSet::new());
-    let report = |event: LockEvent| {
-        if let Some(line) = progress_line(&event) {
-            terminal.complain(&format!("{line}\n"));
-        }
-        note_fetched(&fetched_now, event);
-    };
+    let progress = LockProgress::new(terminal, &downloads);
+    let report = |event| progress.report(event);
     let cache = open_cache()?;
     let locking = artifact::lock(&cache, &request, &report);
-    let (mut lock, missing) = match with_reminders(locking, &fetched_now, terminal).await {
+    let (mut lock, missing) = match progress.during(locking).await {
         Ok(lock) => (lock, Vec::new()),
         Err(LockError::Unobtainable { locked, missing }) => (locked, missing),
         Err(error) => return Err(CliError::new(error.to_string())),
@@ -97,7 +107,36 @@ pub(crate) async fn lock(common: &CommonFlags, flags: &LockFlags, terminal: &Ter
         return Err(not_locked(&summary, &missing, &loaded.modules));
     }
     terminal.print(&format!("{summary}\n"));
+    if let Some(folder) = &flags.export {
+        export(&cache, &lock, folder, terminal)?;
+    }
     Ok(Exit::Done)
+}
+
+/// The mirror that the flag or the environment names. Its address may have a password, so no message repeats it.
+fn mirror(flags: &LockFlags) -> Result<Option<Mirror>, CliError> {
+    let (origin, address) = match &flags.mirror {
+        Some(address) => ("--mirror", address.clone()),
+        None => (MIRROR_VARIABLE, std::env::var_os(MIRROR_VARIABLE).unwrap_or_default().to_string_lossy().into_owned()),
+    };
+    if address.is_empty() {
+        return Ok(None);
+    }
+    Mirror::parse(&address).map(Some).map_err(|why| {
+        let help = "write it like https://mirror.example/vendors, or file:///srv/vendors for a folder";
+        CliError::with_help(format!("the address in {origin} {why}"), help)
+    })
+}
+
+fn export(cache: &Cache, lock: &Lock, folder: &Path, terminal: &Terminal) -> Result<(), CliError> {
+    let exported = artifact::export(cache, lock, folder).map_err(|error| CliError::new(error.to_string()))?;
+    terminal.print(&format!(
+        "{}: {} exported, {}\n",
+        folder.display(),
+        count(exported.files, "file"),
+        bytes(exported.size)
+    ));
+    Ok(())
 }
 
 /// The lock without the entries of these modules.
@@ -152,44 +191,4 @@ fn not_locked(summary: &str, missing: &[Unobtainable], modules: &IndexMap<Module
              name a folder with --install. Then run `esplan lock` again: it fetches only what is missing"
         ),
     )
-}
-
-/// Keeps the list of artifacts that are being fetched.
-fn note_fetched(fetched_now: &Mutex<BTreeSet<String>>, event: LockEvent) {
-    let Ok(mut names) = fetched_now.lock() else { return };
-    match event {
-        LockEvent::Trying { what, .. } => _ = names.insert(what),
-        LockEvent::Kept { what } | LockEvent::Missed { what, .. } | LockEvent::Locked { what, .. } => {
-            names.remove(&what);
-        }
-    }
-}
-
-/// Names the artifacts that are still being fetched, every few seconds: the clients report nothing themselves.
-async fn with_reminders<T>(
-    locking: impl Future<Output = T>,
-    fetched_now: &Mutex<BTreeSet<String>>,
-    terminal: &Terminal,
-) -> T {
-    let began = Instant::now();
-    let mut locking = std::pin::pin!(locking);
-    loop {
-        if let Ok(result) = tokio::time::timeout(REMIND_EVERY, &mut locking).await {
-            return result;
-        }
-        let names: Vec<String> = fetched_now.lock().map(|names| names.iter().cloned().collect()).unwrap_or_default();
-        if !names.is_empty() {
-            terminal.complain(&format!("still fetching {} ({} s)\n", names.join(", "), began.elapsed().as_secs()));
-        }
-    }
-}
-
-/// Downloads and failed sources; nothing for artifacts that were locked already.
-fn progress_line(event: &LockEvent) -> Option<String> {
-    match event {
-        LockEvent::Kept { .. } => None,
-        LockEvent::Trying { what, source } => Some(format!("{what}: trying {source}")),
-        LockEvent::Missed { what, source, .. } => Some(format!("{what}: not available from {source}")),
-        LockEvent::Locked { what, source, size } => Some(format!("{what}: locked, {} from {source}", bytes(*size))),
-    }
 }

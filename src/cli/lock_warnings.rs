@@ -1,6 +1,6 @@
 //! What `esplan lock` warns of: incomplete software, and files of the operator that it has not used.
 
-use crate::artifact::ArtifactModules;
+use crate::artifact::{ArtifactModules, EXPORTED_LOCK};
 use crate::desired::IncompleteSoftware;
 use crate::inventory::printable;
 use crate::lock::Lock;
@@ -33,7 +33,8 @@ fn unused_files(lock: &Lock, folder: &Path) -> Option<String> {
     let locked: BTreeSet<&str> =
         lock.artifacts.values().flat_map(|locked| &locked.files).map(|file| file.name.as_str()).collect();
     let is_unused = |name: &String| {
-        let is_companion = CHECKSUMS_AND_SIGNATURES.iter().any(|ending| name.ends_with(ending));
+        let is_companion =
+            name == EXPORTED_LOCK || CHECKSUMS_AND_SIGNATURES.iter().any(|ending| name.ends_with(ending));
         !name.starts_with('.') && !is_companion && !locked.contains(name.as_str())
     };
     let files = fs::read_dir(folder).ok()?.flatten().filter(|entry| entry.path().is_file());

@@ -29,6 +29,7 @@ mod journals;
 mod last_switched;
 mod load;
 mod lock;
+mod lock_progress;
 mod lock_warnings;
 mod lost_lock;
 mod manual;

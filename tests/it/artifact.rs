@@ -1,6 +1,6 @@
 //! `cluster.lock` from a cluster file and modules: the artifacts in use, and the files that their sources give.
 
-use es_cluster::artifact::{ArtifactError, Cache, Clients, LockError, LockRequest, ensure_bundle, lock};
+use es_cluster::artifact::{ArtifactError, Cache, Clients, Downloads, LockError, LockRequest, ensure_bundle, lock};
 use es_cluster::cli::files::DiskFiles;
 use es_cluster::config::{Loaded, load};
 use es_cluster::diag::Sources;
@@ -89,6 +89,7 @@ impl Controller {
             existing,
             vendor: &vendor,
             clients: &Clients::default(),
+            downloads: &Downloads::default(),
         };
         lock(&self.cache, &request, &|_| ()).await
     }

@@ -39,6 +39,7 @@ pub fn run(folder: &Path, program: &str, args: &[&str]) -> Did {
         .env_clear()
         .env("PATH", std::env::var_os("PATH").unwrap_or_default())
         .env("HOME", folder)
+        .env("ES_CLUSTER_MIRROR", crate::mirror::EMPTY)
         .output()
         .expect("it runs");
     Did {

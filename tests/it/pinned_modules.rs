@@ -27,6 +27,7 @@ fn esplan_with(folder: &Path, args: &[&str], path: OsString) -> Did {
         .env_clear()
         .env("PATH", path)
         .env("HOME", folder)
+        .env("ES_CLUSTER_MIRROR", crate::mirror::EMPTY)
         .output()
         .expect("it runs");
     Did {

@@ -274,6 +274,7 @@ fn an_archive_of_kibana_is_taken_from_the_folder_install() {
             .expect("esplan")
             .current_dir(folder.path())
             .env("XDG_CACHE_HOME", folder.path())
+            .env("ES_CLUSTER_MIRROR", crate::mirror::EMPTY)
             .args(["--modules", &modules(), "lock"])
             .output()
             .expect("it runs");

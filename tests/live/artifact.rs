@@ -2,7 +2,7 @@
 
 use crate::lab::{Tier, tier};
 use crate::shared;
-use es_cluster::artifact::{Cache, Clients, LockRequest, ensure_bundle, lock};
+use es_cluster::artifact::{Cache, Clients, Downloads, LockRequest, Mirror, ensure_bundle, lock};
 use es_cluster::cli::files::DiskFiles;
 use es_cluster::config::{Loaded, load};
 use es_cluster::diag::Sources;
@@ -30,8 +30,15 @@ fn loaded(folder: &Path, text: &str) -> Loaded {
 
 fn locked(cache: &Cache, loaded: &Loaded, vendor: &[PathBuf], existing: Option<&Lock>) -> Lock {
     let clients = Clients::default();
-    let request =
-        LockRequest { cluster: &loaded.cluster, modules: &loaded.modules, existing, vendor, clients: &clients };
+    let downloads = Downloads::new(Some(Mirror::parse("file:///nonexistent").expect("a mirror")));
+    let request = LockRequest {
+        cluster: &loaded.cluster,
+        modules: &loaded.modules,
+        existing,
+        vendor,
+        clients: &clients,
+        downloads: &downloads,
+    };
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().expect("a runtime");
     let _fetching = shared::fetching();
     let begin = Instant::now();

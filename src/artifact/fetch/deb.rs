@@ -1,18 +1,48 @@
 //! Debian packages, through apt: downloaded, not installed, so no root is needed.
 
-use super::Fetcher;
+use super::{Fetcher, is_native};
 use crate::artifact::ArtifactError;
 use crate::artifact::client::ClientCall;
 use crate::lock::LockedFile;
+use crate::model::Processor;
+use std::fs;
+use std::path::{Path, PathBuf};
 
 impl Fetcher<'_> {
     /// Downloads one package; apt compares it with the signed index.
-    pub(super) async fn deb(&self, package: &str) -> Result<Vec<LockedFile>, ArtifactError> {
+    pub(super) async fn deb(&self, package: &str, processor: Processor) -> Result<Vec<LockedFile>, ArtifactError> {
         let work = self.cache.workplace()?;
-        ClientCall::new(&self.clients.apt_get, "apt (on Debian and its relatives)", work.path(), self.clients.limit)
-            .args(["--quiet", "download", package])
-            .run()
-            .await?;
+        let install = "apt (on Debian and its relatives)";
+        let apt = || ClientCall::new(&self.clients.apt_get, install, work.path(), self.clients.limit).args(["--quiet"]);
+        if is_native(processor) {
+            apt().args(["download", package]).run().await?;
+        } else {
+            let config = private_state(work.path(), processor)?;
+            let apt = || apt().args(["--config-file"]).args([&config]);
+            apt().args(["update"]).run().await?;
+            apt().args(["download", package]).run().await?;
+        }
         Ok(vec![self.only("apt-get", package, work.path(), "deb")?])
     }
+}
+
+/// Writes a configuration with the machine's repositories and keys, but with lists of its own for another processor.
+fn private_state(folder: &Path, processor: Processor) -> Result<PathBuf, ArtifactError> {
+    let architecture = match processor {
+        Processor::X86_64 => "amd64",
+        Processor::Aarch64 => "arm64",
+    };
+    let lists = folder.join("lists/partial");
+    fs::create_dir_all(&lists).map_err(ArtifactError::disk("make the folder", &lists))?;
+    let state = folder.display();
+    // The hooks of an update change the machine's own state.
+    let text = format!(
+        "#clear APT::Architectures;\n#clear APT::Update;\n\
+         APT::Architecture \"{architecture}\";\nAPT::Architectures {{ \"{architecture}\"; }};\n\
+         Dir::State::Lists \"{state}/lists\";\nDir::State::status \"/dev/null\";\nDir::Cache \"{state}\";\n\
+         Acquire::Languages \"none\";\n"
+    );
+    let config = folder.join("apt.conf");
+    fs::write(&config, text).map_err(ArtifactError::disk("write", &config))?;
+    Ok(config)
 }

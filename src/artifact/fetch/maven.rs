@@ -103,11 +103,7 @@ impl Fetcher<'_> {
 fn check_published(path: &Path, in_repository: &Path) -> Result<(), ArtifactError> {
     let mut name = in_repository.as_os_str().to_owned();
     name.push(Algorithm::Sha1.extension());
-    let sums = PathBuf::from(name);
-    match fs::read_to_string(&sums).ok().and_then(|text| checksum::published(&text, Algorithm::Sha1)) {
-        Some(published) => checksum::compare(path, Algorithm::Sha1, &published, &sums.display().to_string()),
-        None => Ok(()),
-    }
+    checksum::compare_with_file(path, Path::new(&name), Algorithm::Sha1)
 }
 
 fn unexpected(recipe: &Recipe, found: &str) -> ArtifactError {

@@ -1,15 +1,19 @@
 //! Fetches the files of a recipe into the store. Each kind of source has a file here.
 
+mod conda;
+mod curl;
 mod deb;
 mod local;
 mod maven;
+mod partial;
 mod pypi;
+mod transfer;
 mod url;
 
-use super::checksum::{self, Algorithm};
 use super::recipe::{Recipe, RecipeKind};
-use super::{ArtifactError, Cache, Clients};
+use super::{ArtifactError, Cache, Clients, Downloads};
 use crate::lock::LockedFile;
+use crate::model::Processor;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -18,6 +22,7 @@ use std::path::{Path, PathBuf};
 pub(super) struct Fetcher<'a> {
     pub(super) cache: &'a Cache,
     pub(super) clients: &'a Clients,
+    pub(super) downloads: &'a Downloads,
     /// Folders of vendor files, in order.
     pub(super) vendor: &'a [PathBuf],
     /// Largest file in bytes.
@@ -25,14 +30,18 @@ pub(super) struct Fetcher<'a> {
 }
 
 impl Fetcher<'_> {
-    /// Fetches the files of one recipe; none for `system`. Several recipes of Maven are faster through
-    /// [`Fetcher::maven`].
-    pub(super) async fn fetch(&self, recipe: &Recipe) -> Result<Vec<LockedFile>, ArtifactError> {
+    /// Fetches the files of one recipe; none for `system`. `locked` are the files that the lock has for it. Several
+    /// recipes of Maven are faster through [`Fetcher::maven`].
+    pub(super) async fn fetch(&self, recipe: &Recipe, locked: &[LockedFile]) -> Result<Vec<LockedFile>, ArtifactError> {
+        if let Some(files) = self.brought_along(locked)? {
+            return Ok(files);
+        }
         match &recipe.kind {
             RecipeKind::File { name } => self.local(name),
-            RecipeKind::Url { url, sha512 } => self.url(url, sha512.as_deref()).await,
-            RecipeKind::Pypi { requirements } => self.pypi(requirements).await,
-            RecipeKind::Deb { package } => self.deb(package).await,
+            RecipeKind::Url(download) => Ok(vec![self.url(download, locked).await?]),
+            RecipeKind::Conda { packages } => self.conda(packages, recipe.processor, locked).await,
+            RecipeKind::Pypi { requirements } => self.pypi(requirements, recipe.processor).await,
+            RecipeKind::Deb { package } => self.deb(package, recipe.processor).await,
             RecipeKind::System { .. } => Ok(Vec::new()),
             RecipeKind::Maven { .. } => self.maven(&[recipe]).await.pop().unwrap_or(Err(ArtifactError::Interrupted)),
         }
@@ -62,21 +71,11 @@ impl Fetcher<'_> {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         self.cache.admit(path, &name, self.limit)
     }
+}
 
-    /// Compares a file with the checksum files beside it.
-    fn check_beside(file: &Path) -> Result<(), ArtifactError> {
-        for algorithm in [Algorithm::Sha512, Algorithm::Sha1] {
-            let mut name = file.as_os_str().to_owned();
-            name.push(algorithm.extension());
-            let sums = PathBuf::from(name);
-            if let Ok(text) = fs::read_to_string(&sums)
-                && let Some(published) = checksum::published(&text, algorithm)
-            {
-                checksum::compare(file, algorithm, &published, &sums.display().to_string())?;
-            }
-        }
-        Ok(())
-    }
+/// Whether this machine could run programs for the hosts' processor. Its clients then need no instructions.
+fn is_native(processor: Processor) -> bool {
+    std::env::consts::OS == "linux" && std::env::consts::ARCH == processor.as_str()
 }
 
 /// The regular files of a folder, sorted.

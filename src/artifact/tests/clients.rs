@@ -2,7 +2,7 @@
 
 use super::{Machine, archive, file, key, need, pypi, recipe, unpacked};
 use crate::artifact::bundle::BundleLayout;
-use crate::artifact::recipe::{Coordinate, Recipe, RecipeKind};
+use crate::artifact::recipe::{ChecksumSource, Coordinate, Download, Recipe, RecipeKind};
 use crate::artifact::{ArtifactError, Cache, ensure_bundle};
 use sha2::{Digest as _, Sha512};
 use std::fmt::Write as _;
@@ -92,7 +92,7 @@ async fn a_client_that_talks_without_end_is_bounded() {
     assert!(error.to_string().len() < 20_000);
 }
 
-fn maven(name: &str, with_dependencies: bool) -> Recipe {
+pub(super) fn maven(name: &str, with_dependencies: bool) -> Recipe {
     let coordinate = Coordinate {
         group: "org.example".to_owned(),
         name: name.to_owned(),
@@ -196,7 +196,9 @@ async fn a_download_is_compared_with_every_published_checksum_and_limited() {
     .await;
     let get = async |path: &str, sha512: Option<String>| {
         let url = format!("{server}{path}");
-        let needs = vec![need("tool", "1.0", vec![recipe(RecipeKind::Url { url, sha512 })])];
+        let checksum = sha512.map_or(ChecksumSource::IfPublished, ChecksumSource::Sha512);
+        let needs =
+            vec![need("tool", "1.0", vec![recipe(RecipeKind::Url(Download { url, listed_at: None, checksum }))])];
         machine.lock(needs, None).await.map_err(|error| error.to_string())
     };
     let lock = get("/a/tool.tar", Some(sha512(&good))).await.expect("locked");
@@ -218,7 +220,7 @@ async fn a_vendor_file_is_compared_with_the_checksum_beside_it() {
     let machine = Machine::new();
     machine.vendor_file("tool.tar", &archive("x", b"one"));
     machine.vendor_file("tool.tar.sha1", b"0123456789012345678901234567890123456789");
-    let error = machine.fetcher().fetch(&file("tool.tar")).await.expect_err("damaged");
+    let error = machine.fetcher().fetch(&file("tool.tar"), &[]).await.expect_err("damaged");
     assert!(matches!(error, ArtifactError::Checksum { algorithm: "sha1", .. }), "{error}");
 }
 
@@ -227,7 +229,10 @@ async fn a_package_comes_through_apt() {
     let mut machine = Machine::new();
     machine.clients.apt_get =
         machine.program("apt-get", "test \"$*\" = '--quiet download tool=1.0'; echo x > tool_1%3a1.0_all.deb");
-    let files =
-        machine.fetcher().fetch(&recipe(RecipeKind::Deb { package: "tool=1.0".to_owned() })).await.expect("fetched");
+    let files = machine
+        .fetcher()
+        .fetch(&recipe(RecipeKind::Deb { package: "tool=1.0".to_owned() }), &[])
+        .await
+        .expect("fetched");
     assert_eq!(files[0].name, "tool_1%3a1.0_all.deb");
 }

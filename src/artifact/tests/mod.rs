@@ -4,13 +4,14 @@ mod cache;
 mod clients;
 mod lock;
 mod programs;
+mod registries;
 
 use super::bundle::BundleLayout;
 use super::fetch::Fetcher;
 use super::lock::{LockError, LockOutcome};
 use super::needed_artifacts::NeededArtifact;
 use super::recipe::{Recipe, RecipeKind};
-use super::{Cache, Clients, LockEvent};
+use super::{Cache, Clients, Downloads, LockEvent};
 use crate::lock::{Lock, LockKey};
 use crate::model::{ModuleName, Version};
 use std::fs;
@@ -26,6 +27,7 @@ struct Machine {
     folder: TempDir,
     cache: Cache,
     clients: Clients,
+    downloads: Downloads,
     vendor: Vec<PathBuf>,
     events: Mutex<Vec<LockEvent>>,
     limit: u64,
@@ -46,9 +48,19 @@ impl Machine {
             python: absent("python3"),
             apt_get: absent("apt-get"),
             curl: absent("curl"),
+            conda: vec![absent("micromamba")],
             limit: Duration::from_secs(20),
+            ..Clients::default()
         };
-        Self { folder, cache, clients, vendor, events: Mutex::default(), limit: 1 << 20 }
+        Self {
+            folder,
+            cache,
+            clients,
+            downloads: Downloads::default(),
+            vendor,
+            events: Mutex::default(),
+            limit: 1 << 20,
+        }
     }
 
     /// A program that runs this shell script.
@@ -67,7 +79,13 @@ impl Machine {
     }
 
     fn fetcher(&self) -> Fetcher<'_> {
-        Fetcher { cache: &self.cache, clients: &self.clients, vendor: &self.vendor, limit: self.limit }
+        Fetcher {
+            cache: &self.cache,
+            clients: &self.clients,
+            downloads: &self.downloads,
+            vendor: &self.vendor,
+            limit: self.limit,
+        }
     }
 
     async fn lock(&self, needs: Vec<NeededArtifact>, existing: Option<&Lock>) -> Result<Lock, LockError> {

@@ -120,6 +120,15 @@ pub enum SourceKind {
         url: Template,
         /// The checksum that the vendor publishes, in hexadecimal.
         sha512: Option<String>,
+        /// The suffixes of the vendor's checksum files, separated by blanks.
+        checksum: Option<String>,
+        /// The address of a list of releases, which fills in each `*` of the address.
+        listed_at: Option<Template>,
+    },
+    /// Packages of conda-forge, fetched by micromamba, mamba or conda and unpacked into one folder.
+    Conda {
+        /// `name=version`.
+        packages: Vec<Template>,
     },
     /// Coordinates `group:name:version:type`, fetched by the `mvn` client.
     Maven {
@@ -148,14 +157,20 @@ pub enum SourceKind {
 /// The sources in a block. Their templates can use the `known` names.
 fn sources(known: &'static [&'static str]) -> Part<Vec<ArtifactSource>, Scope> {
     let value = |placeholder, called| arg(placeholder, only_template(known)).called(called);
-    let file = value("NAME", "the name of a file").needed().about("The file's name.");
+    let file = value("NAME", "the name of a file").needed().about("The file's name; `*` stands for a build number.");
     let url = parts! {
         /// Its address.
         url = value("URL", "an address").needed(),
         /// Its checksum.
-        sha512 = prop("sha512", text()).optional("the first download is locked"),
-        => SourceKind::Url { url, sha512 }
+        sha512 = prop("sha512", text()).optional("as `checksum` says"),
+        /// The suffix of the vendor's checksum file, such as `.sha512` or `.sha256.txt`; of several, one must exist.
+        checksum = prop("checksum", text()).optional("`.sha512` or `.sha1`, if the server has one"),
+        /// The address of a list of releases in JSON. Its first address that fits is taken; `*` stands for a build number.
+        listed_at = prop("listed-at", only_template(known)).optional("the address is complete"),
+        => SourceKind::Url { url, sha512, checksum, listed_at }
     };
+    let conda =
+        value("PACKAGE", "a package").at_least_one().about("`name=version`. Name the dependencies that hosts lack.");
     let maven = parts! {
         /// `group:name:version`, and the packaging behind it.
         coordinates = value("COORDINATES", "coordinates").at_least_one(),
@@ -175,6 +190,11 @@ fn sources(known: &'static [&'static str]) -> Part<Vec<ArtifactSource>, Scope> {
             "A vendor's download in `install/` on the controller.",
         ),
         source("url", url, "A download."),
+        source(
+            "conda",
+            conda.map(|packages| SourceKind::Conda { packages }),
+            "Packages of conda-forge, unpacked into one folder.",
+        ),
         source("maven", maven, "Jars of a Maven repository."),
         source(
             "pypi",

@@ -21,6 +21,7 @@ mod by_hand;
 mod canary;
 mod checks;
 mod clients;
+mod complete_search;
 mod controllers;
 mod curator;
 mod destroy;

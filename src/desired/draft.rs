@@ -1,30 +1,20 @@
 //! Instances before their files are rendered: role, host, software and parameters.
 
 use super::context;
+use super::declaration::Declaration;
 use super::paths::{self, Folders};
 use super::render::Renderer;
 use super::software::{ModuleSoftware, SoftwareUse};
 use crate::config::{params_of, ports_of, template_params, with_nodes_of_ports};
 use crate::diag::{Code, Diag, Diagnostics};
 use crate::expr::{Context, Memo, SharedValue, Watched};
-use crate::lock::Lock;
-use crate::model::{
-    Cluster, HostName, HostSpec, InstanceId, Module, ModuleName, Name, Processor, Role, Value, Version,
-};
+use crate::model::{Cluster, HostName, HostSpec, InstanceId, Module, Name, Processor, Role, Value, Version};
 use indexmap::IndexMap;
 use serde_json::json;
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::sync::Arc;
-
-/// The operator's file, its modules and the locked artifacts.
-#[derive(Clone, Copy)]
-pub(super) struct Declaration<'a> {
-    pub(super) cluster: &'a Cluster,
-    pub(super) modules: &'a DraftModules,
-    pub(super) lock: &'a Lock,
-}
 
 /// One role on one host.
 pub(super) struct InstanceDraft<'a> {
@@ -69,9 +59,6 @@ struct Memos {
     tier: Memo<String>,
     votes: Memo<bool>,
 }
-
-/// Modules by name.
-pub(super) type DraftModules = IndexMap<ModuleName, Arc<Module>>;
 
 /// The prefix of a host; checked by [`paths::prefix`].
 pub(super) fn prefix(cluster: &Cluster, host: &HostSpec) -> String {

@@ -1,6 +1,6 @@
 //! [`expand`]: from the operator's file and its modules to the whole platform.
 
-use super::draft::Declaration;
+use super::declaration::Declaration;
 use super::phase_rendering::RenderSource;
 use super::{Inputs, Instance, Platform, platform};
 use crate::config::Loaded;

@@ -1,7 +1,8 @@
 //! The hosts of a platform, with the software and the supervisor that they need.
 
 use super::boot::BootOrder;
-use super::draft::{self, Declaration, InstanceDraft};
+use super::declaration::Declaration;
+use super::draft::{self, InstanceDraft};
 use super::software::ModuleSoftware;
 use super::supervisor::Supervisors;
 use super::{DesiredHost, Software, systemd};

@@ -1,7 +1,8 @@
 //! Renders the jobs of the roles. A job's files exist on its host only while it runs, so a job is never out of date.
 
 use super::context;
-use super::draft::{Declaration, InstanceDraft};
+use super::declaration::Declaration;
+use super::draft::InstanceDraft;
 use super::missing_secrets::missing_secrets;
 use super::neighbours::{Neighbours, ServiceContexts};
 use super::refusals::refuse;

@@ -5,6 +5,7 @@ mod adoption;
 mod boot;
 mod consequences;
 mod context;
+mod declaration;
 mod description;
 mod disks;
 mod draft;

@@ -2,7 +2,8 @@
 //! services of `uses`.
 
 use super::context::{params_for_others, snake};
-use super::draft::{Declaration, InstanceDraft};
+use super::declaration::Declaration;
+use super::draft::InstanceDraft;
 use super::exports::{EndpointWithAccount, Exporter};
 use super::used_services::{Providers, UsedNames};
 use crate::config::{params_of, ports_of, template_params, version_of, with_nodes_of_ports};

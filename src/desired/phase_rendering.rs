@@ -4,7 +4,7 @@
 //! A generation of a phase has an additional file. Its *name* has the phase and the first version, so that every later
 //! run knows how far the change has come.
 
-use super::draft::{Declaration, DraftModules};
+use super::declaration::{Declaration, DeclaredModules};
 use super::{Inputs, Instance, context, files, generations, platform};
 use crate::config::{duration, size};
 use crate::diag::{Diagnostics, Span, Spanned};
@@ -97,7 +97,7 @@ impl Instance {
 #[derive(Debug)]
 pub(super) struct RenderSource {
     pub(super) cluster: Cluster,
-    pub(super) modules: DraftModules,
+    pub(super) modules: DeclaredModules,
     pub(super) lock: Lock,
     pub(super) secrets: IndexMap<String, Secret>,
     pub(super) inputs: Inputs,

@@ -1,8 +1,9 @@
 //! Renders the hosts, services and instances of a platform.
 
 use super::context;
+use super::declaration::Declaration;
 use super::disks::Disks;
-use super::draft::{self, Declaration, InstanceDraft, remembered};
+use super::draft::{self, InstanceDraft, remembered};
 use super::free;
 use super::host_requirements::RenderedRequirements;
 use super::launch::LAUNCHER;

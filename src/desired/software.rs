@@ -1,6 +1,6 @@
 //! The software of an instance. The name of a software folder has a hash of its content.
 
-use super::draft::Declaration;
+use super::declaration::Declaration;
 use super::{IncompleteSoftware, context};
 use crate::config::version_of;
 use crate::diag::{Code, Diag, Diagnostics, Span, Spanned};

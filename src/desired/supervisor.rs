@@ -1,7 +1,8 @@
 //! Renders the process supervisor of a host: the module in `cluster.supervisor`. Every host has it without a role. It
 //! runs in the background, and reads the entries of the current generations. With systemd there is nothing to render.
 
-use super::draft::{Declaration, prefix, remembered};
+use super::declaration::Declaration;
+use super::draft::{prefix, remembered};
 use super::render::{EscapedFile, Renderer};
 use super::software::{ModuleSoftware, SoftwareUse};
 use super::{HostRequirement, Supervisor, Supervisord, context, host_requirements, paths};

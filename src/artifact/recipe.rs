@@ -39,7 +39,7 @@ pub(super) enum RecipeKind {
     Conda { packages: Vec<CondaPackage> },
     Maven { coordinates: Vec<Coordinate>, with_dependencies: bool },
     Pypi { requirements: Vec<String> },
-    Deb { package: String },
+    Deb { packages: Vec<String> },
     System { program: String },
 }
 
@@ -143,7 +143,10 @@ impl Recipe {
                 let parse = |template| pinned(text(template)?);
                 RecipeKind::Pypi { requirements: requirements.iter().map(parse).collect::<Result<_, _>>()? }
             }
-            SourceKind::Deb { package } => RecipeKind::Deb { package: package_name(text(package)?)? },
+            SourceKind::Deb { packages } => {
+                let parse = |template| package_name(text(template)?);
+                RecipeKind::Deb { packages: packages.iter().map(parse).collect::<Result<_, _>>()? }
+            }
             SourceKind::System { program } => RecipeKind::System { program: program_name(text(program)?)? },
         };
         let asks_for_processor =
@@ -204,7 +207,7 @@ impl fmt::Display for Recipe {
                 f.write_str(if *with_dependencies { " with-dependencies" } else { "" })?;
             }
             RecipeKind::Pypi { requirements } => write!(f, "pypi {}", requirements.join(" "))?,
-            RecipeKind::Deb { package } => write!(f, "deb {package}")?,
+            RecipeKind::Deb { packages } => write!(f, "deb {}", packages.join(" "))?,
             RecipeKind::System { program } => write!(f, "system {program}")?,
         }
         for (key, value) in [("root", &self.layout.root), ("into", &self.layout.into)] {

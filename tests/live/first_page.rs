@@ -43,6 +43,7 @@ fn the_first_page_takes_a_new_user_to_a_running_platform_and_back() {
         .env("HOME", home.path())
         // Java takes the home folder from the list of users, and this user has none there.
         .env("MAVEN_OPTS", format!("-Duser.home={}", home.path().display()))
+        .env("ES_CLUSTER_MIRROR", "file:///nonexistent")
         .env("PATH", path)
         .output()
         .expect("it runs");

@@ -202,7 +202,8 @@ impl Lab {
         };
         let mut command = Command::new(path);
         command.args(args).current_dir(&self.controller).env("XDG_CACHE_HOME", &self.cache_home).env("NO_COLOR", "1");
-        command.stdin(Stdio::null());
+        // No test contacts a vendor.
+        command.env("ES_CLUSTER_MIRROR", "file:///nonexistent").stdin(Stdio::null());
         command
     }
 

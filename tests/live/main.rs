@@ -83,5 +83,6 @@ mod ssh;
 mod systemd;
 mod units;
 mod upgrade;
+mod valkey;
 mod versions;
 mod web;

@@ -2,6 +2,7 @@
 //! One lab serves several cases, since starting it takes most of the time.
 
 use crate::checks::Checks;
+use crate::complete_search::a_pipeline_with_a_script_works;
 use crate::lab::{Lab, alive, signal, until};
 use crate::look;
 use std::collections::BTreeMap;
@@ -48,7 +49,7 @@ fn assert_healthy(lab: &Lab) {
     assert_eq!(health["number_of_nodes"], 3, "{health}");
     let nodes = look::json(&lab.address(1), 9200, "/_nodes?filter_path=nodes.*.version");
     for node in nodes["nodes"].as_object().expect("nodes").values() {
-        assert_eq!(node["version"], "2.19.4");
+        assert_eq!(node["version"], "3.6.0");
     }
     let dashboards = look::json(&lab.address(1), 5601, "/api/status");
     assert_eq!(dashboards["status"]["overall"]["state"], "green", "{dashboards}");
@@ -102,10 +103,16 @@ fn the_platform_from_nothing_and_then_every_day() {
     assert_eq!(pids, all_pids(lab));
 
     let mut checks = Checks::on(lab);
+    checks.run("the software is complete", complete_software);
     checks.run("one setting", one_setting);
     checks.run("changes by hand", drift);
     checks.run("a canary that fails", bad_canary);
     checks.finish();
+}
+
+fn complete_software(lab: &Lab) {
+    a_pipeline_with_a_script_works(lab, "lines");
+    lab.run("esapply", &["run", "reindex", "--yes"]).expect(0);
 }
 
 /// One setting of a service changes. Each of its instances restarts, and nothing else does.

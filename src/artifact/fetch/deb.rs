@@ -9,20 +9,24 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 impl Fetcher<'_> {
-    /// Downloads one package; apt compares it with the signed index.
-    pub(super) async fn deb(&self, package: &str, processor: Processor) -> Result<Vec<LockedFile>, ArtifactError> {
+    /// Downloads the packages without their dependencies; apt compares them with the signed index.
+    pub(super) async fn deb(
+        &self,
+        packages: &[String],
+        processor: Processor,
+    ) -> Result<Vec<LockedFile>, ArtifactError> {
         let work = self.cache.workplace()?;
         let install = "apt (on Debian and its relatives)";
         let apt = || ClientCall::new(&self.clients.apt_get, install, work.path(), self.clients.limit).args(["--quiet"]);
         if is_native(processor) {
-            apt().args(["download", package]).run().await?;
+            apt().args(["download"]).args(packages).run().await?;
         } else {
             let config = private_state(work.path(), processor)?;
             let apt = || apt().args(["--config-file"]).args([&config]);
             apt().args(["update"]).run().await?;
-            apt().args(["download", package]).run().await?;
+            apt().args(["download"]).args(packages).run().await?;
         }
-        Ok(vec![self.only("apt-get", package, work.path(), "deb")?])
+        self.admit_each("apt-get", packages, work.path(), "deb")
     }
 }
 

@@ -41,30 +41,30 @@ impl Fetcher<'_> {
             RecipeKind::Url(download) => Ok(vec![self.url(download, locked).await?]),
             RecipeKind::Conda { packages } => self.conda(packages, recipe.processor, locked).await,
             RecipeKind::Pypi { requirements } => self.pypi(requirements, recipe.processor).await,
-            RecipeKind::Deb { package } => self.deb(package, recipe.processor).await,
+            RecipeKind::Deb { packages } => self.deb(packages, recipe.processor).await,
             RecipeKind::System { .. } => Ok(Vec::new()),
             RecipeKind::Maven { .. } => self.maven(&[recipe]).await.pop().unwrap_or(Err(ArtifactError::Interrupted)),
         }
     }
 
-    /// Copies the only file in `folder` with this extension into the store.
-    fn only(
+    /// Copies the files in `folder` with this extension into the store. There must be one for each requested package.
+    fn admit_each(
         &self,
         client: &'static str,
-        requested: &str,
+        requested: &[String],
         folder: &Path,
         extension: &str,
-    ) -> Result<LockedFile, ArtifactError> {
+    ) -> Result<Vec<LockedFile>, ArtifactError> {
         let mut files = files_in(folder)?;
         files.retain(|path| path.extension().is_some_and(|end| end == extension));
-        match files.as_slice() {
-            [file] => self.admit(file),
-            files => Err(ArtifactError::Unexpected {
+        if files.len() != requested.len() {
+            return Err(ArtifactError::Unexpected {
                 client,
-                expected: format!("one .{extension} file for {requested}"),
+                expected: format!("one .{extension} file for each of {}", requested.join(", ")),
                 found: format!("{} files", files.len()),
-            }),
+            });
         }
+        files.iter().map(|file| self.admit(file)).collect()
     }
 
     fn admit(&self, path: &Path) -> Result<LockedFile, ArtifactError> {

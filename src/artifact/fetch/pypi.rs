@@ -1,11 +1,10 @@
 //! Wheels, through pip. Only wheels: pip would run the code of a source distribution.
 
-use super::{Fetcher, files_in, is_native};
+use super::{Fetcher, is_native};
 use crate::artifact::ArtifactError;
 use crate::artifact::client::ClientCall;
 use crate::lock::LockedFile;
 use crate::model::Processor;
-use std::path::PathBuf;
 
 /// The minor versions of glibc that wheels for another processor may need. pip prefers the first, which most hosts have.
 const GLIBC_MINORS: std::ops::RangeInclusive<u32> = 17..=36;
@@ -26,16 +25,7 @@ impl Fetcher<'_> {
             .args(requirements.iter().map(String::as_str))
             .run()
             .await?;
-        let mut wheels: Vec<PathBuf> = files_in(work.path())?;
-        wheels.retain(|path| path.extension().is_some_and(|end| end == "whl"));
-        if wheels.len() != requirements.len() {
-            return Err(ArtifactError::Unexpected {
-                client: "pip",
-                expected: format!("one .whl file for each of {}", requirements.join(", ")),
-                found: format!("{} files", wheels.len()),
-            });
-        }
-        wheels.iter().map(|wheel| self.admit(wheel)).collect()
+        self.admit_each("pip", requirements, work.path(), "whl")
     }
 }
 

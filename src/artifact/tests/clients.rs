@@ -231,7 +231,7 @@ async fn a_package_comes_through_apt() {
         machine.program("apt-get", "test \"$*\" = '--quiet download tool=1.0'; echo x > tool_1%3a1.0_all.deb");
     let files = machine
         .fetcher()
-        .fetch(&recipe(RecipeKind::Deb { package: "tool=1.0".to_owned() }), &[])
+        .fetch(&recipe(RecipeKind::Deb { packages: vec!["tool=1.0".to_owned()] }), &[])
         .await
         .expect("fetched");
     assert_eq!(files[0].name, "tool_1%3a1.0_all.deb");

@@ -19,7 +19,7 @@ fn conda() -> Recipe {
 }
 
 fn deb() -> Recipe {
-    recipe(RecipeKind::Deb { package: "tool=1.0".to_owned() })
+    recipe(RecipeKind::Deb { packages: vec!["tool=1.0".to_owned()] })
 }
 
 /// The processor that this machine does not have, with Debian's name for it.

@@ -84,7 +84,7 @@ node! {
     pub struct ArtifactSource(kind: Part<SourceKind, Scope>, known: &'static [&'static str]) in Scope {
         /// Its kind.
         kind: SourceKind = kind,
-        /// The folder within the archive that holds the software.
+        /// The folder within the archive that holds the software; `*` is the only folder at its top.
         root: Option<Template> = prop("root", only_template(known)).optional("the top"),
         /// The folder that it becomes.
         into: Option<Template> = prop("into", only_template(known)).optional("the top"),
@@ -142,10 +142,10 @@ pub enum SourceKind {
         /// `name==version`.
         requirements: Vec<Template>,
     },
-    /// A Debian package, fetched by `apt-get download` and unpacked without root.
+    /// Debian packages, fetched by `apt-get download` and unpacked without root.
     Deb {
-        /// `name` or `name=version`.
-        package: Template,
+        /// `name` or `name=version`. The list has the dependencies that hosts may lack.
+        packages: Vec<Template>,
     },
     /// Software that the host must already have. Its version is observed, not pinned.
     System {
@@ -180,7 +180,7 @@ fn sources(known: &'static [&'static str]) -> Part<Vec<ArtifactSource>, Scope> {
     };
     let pypi =
         value("REQUIREMENT", "a requirement").at_least_one().about("`name==version`. Name its dependencies too.");
-    let deb = value("PACKAGE", "the name of a package").needed().about("Its name.");
+    let deb = value("PACKAGE", "the name of a package").at_least_one().about("Its name, or `NAME=VERSION`.");
     let system = value("PROGRAM", "a program").needed().about("Its path.");
     let source = |word, kind, about| child(word, ArtifactSource::parts(kind, known)).about(about);
     let kinds = vec![
@@ -201,7 +201,11 @@ fn sources(known: &'static [&'static str]) -> Part<Vec<ArtifactSource>, Scope> {
             pypi.map(|requirements| SourceKind::Pypi { requirements }),
             "Python packages, as wheels, in one folder.",
         ),
-        source("deb", deb.map(|package| SourceKind::Deb { package }), "A Debian package, unpacked and not installed."),
+        source(
+            "deb",
+            deb.map(|packages| SourceKind::Deb { packages }),
+            "Debian packages, unpacked into one folder and not installed.",
+        ),
         source(
             "system",
             system.map(|program| SourceKind::System { program }),

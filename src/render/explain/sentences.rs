@@ -124,7 +124,9 @@ pub(super) fn source(source: &ArtifactSource) -> String {
             let requirements: Vec<&str> = requirements.iter().map(|one| one.0.as_str()).collect();
             format!("pypi {}", requirements.join(" "))
         }
-        SourceKind::Deb { package } => format!("deb {}", package.0.value),
+        SourceKind::Deb { packages } => {
+            format!("deb {}", packages.iter().map(|one| one.0.value.as_str()).collect::<Vec<_>>().join(" "))
+        }
         SourceKind::System { program } => format!("{}, which is already on the host", program.0.value),
     };
     text = without_long_tags(&text);

@@ -16,6 +16,7 @@ mod adopt_packages;
 mod adopt_processes;
 mod answers;
 mod apply;
+mod arm_archives;
 mod artifact;
 mod authoring;
 mod bad;

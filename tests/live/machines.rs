@@ -28,10 +28,20 @@ pub struct Machines {
 impl Machines {
     /// Brings up hosts that are reached as this user. With `disks` each has a file system of its own for `/opt`.
     pub fn up(count: u8, user: &str, disks: bool) -> Self {
+        Self::with_options(count, user, &["--opt-size", if disks { "2G" } else { "none" }])
+    }
+
+    /// Brings up node1, and node2 with an emulated ARM processor.
+    pub fn x86_and_arm() -> Self {
+        let prerequisites = Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/lab/prerequisites");
+        assert!(Command::new(prerequisites).arg("arm").status().expect("prerequisites").success());
+        Self::with_options(2, "root", &["--opt-size", "none", "--arm", "1"])
+    }
+
+    fn with_options(count: u8, user: &str, options: &[&str]) -> Self {
         let folder = tempfile::Builder::new().prefix("es-cluster-machines.").tempdir().expect("a folder").keep();
         let mut machines = Self { folder, network: String::new(), user: user.to_owned() };
-        let size = if disks { "2G" } else { "none" };
-        machines.lab(&["up", "--name", "node", "--hosts", &count.to_string(), "--opt-size", size], &[]);
+        machines.lab(&["up", "--name", "node", "--hosts", &count.to_string()], options);
         let listed = fs::read_to_string(machines.folder.join("hosts.json")).expect("hosts.json");
         let listed: serde_json::Value = serde_json::from_str(&listed).expect("JSON");
         let network = listed["network"].as_str().expect("a network");
@@ -45,6 +55,8 @@ impl Machines {
         let program = Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/lab/lab");
         let mut run = Command::new(program);
         run.args(command).arg(&self.folder).args(arguments).stdin(Stdio::null());
+        // The root of ARM hosts is kept there.
+        run.env("XDG_CACHE_HOME", crate::shared::path("cache"));
         let Output { status, stdout, stderr } = run.output().expect("the lab's program runs");
         assert!(status.success(), "lab {command:?} {arguments:?}: {}", String::from_utf8_lossy(&stderr));
         String::from_utf8_lossy(&stdout).into_owned()

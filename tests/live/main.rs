@@ -15,6 +15,7 @@ mod adopt;
 mod adopted;
 mod advertised;
 mod alerts;
+mod arm;
 mod artifact;
 mod beats;
 mod by_hand;

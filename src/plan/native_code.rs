@@ -84,6 +84,6 @@ fn needed_glibc(software: &Software, processor: Processor) -> Option<&Version> {
 }
 
 fn names<'a>(software: impl IntoIterator<Item = &'a Software>) -> NewSoftware {
-    let name = |software: &Software| (software.folder.clone(), format!("{} {}", software.module, software.version));
+    let name = |software: &Software| (software.folder.clone(), (software.module.clone(), software.version.clone()));
     software.into_iter().map(name).collect()
 }

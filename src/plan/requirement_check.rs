@@ -1,7 +1,7 @@
 //! One line of the table of host requirements.
 
 use super::Refusal;
-use crate::model::{HostName, Processor, RequirementKind, RoleId};
+use crate::model::{HostName, ModuleName, Processor, RequirementKind, RoleId, Version};
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -126,8 +126,8 @@ pub(super) enum RequirementTopic {
     Glibc(NewSoftware),
 }
 
-/// Software that a host does not have yet: `NAME VERSION` by the name of its folder.
-pub(super) type NewSoftware = BTreeMap<String, String>;
+/// Software that a host does not have yet: its module and version, by the name of its folder.
+pub(super) type NewSoftware = BTreeMap<String, (ModuleName, Version)>;
 
 impl RequirementTopic {
     /// The topic of a requirement that a module declares.

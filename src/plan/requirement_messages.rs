@@ -2,6 +2,7 @@
 
 use super::requirement_check::{NewSoftware, RequirementCheck, RequirementState, RequirementTopic};
 use crate::model::{HostName, Processor, RoleId};
+use std::collections::BTreeSet;
 
 /// Most hosts that a message about software names. The table of requirements has all of them.
 const NAMED_HOSTS: usize = 8;
@@ -107,7 +108,7 @@ impl RequirementMessage {
                 let help = match Processor::named(has) {
                     Some(observed) if observed == *declared => "run `esplan lock`".to_owned(),
                     Some(_) => declare_processor(check),
-                    None => "remove this software from cluster.lock, then run `esplan lock`".to_owned(),
+                    None => format!("run `{}`", refresh(software)),
                 };
                 Self::warning(check, &problem, &help)
             }
@@ -116,13 +117,14 @@ impl RequirementMessage {
                 let message =
                     format!("{hosts}: the processor is {has}; {} {have} programs only for {wants}", listed(software));
                 let is_undeclared = Processor::named(has).is_some_and(|observed| observed != *declared);
-                let help = if is_undeclared { declare_processor(check) } else { lock_another_build(has) };
+                let help = if is_undeclared { declare_processor(check) } else { lock_another_build(software, has) };
                 Self { message, help }
             }
             RequirementTopic::Glibc(software) => {
                 let (hosts, needs) = (some_hosts(check), if software.len() == 1 { "needs" } else { "need" });
                 let message = format!("{hosts}: the C library is {has}; {} {needs} glibc {wants}", listed(software));
-                Self { message, help: format!("use a system with glibc {wants}; or {}", lock_another_build(has)) }
+                let help = format!("use a system with glibc {wants}; or {}", lock_another_build(software, has));
+                Self { message, help }
             }
         }
     }
@@ -149,7 +151,7 @@ fn some_hosts(check: &RequirementCheck) -> String {
 }
 
 fn listed(software: &NewSoftware) -> String {
-    software.values().map(String::as_str).collect::<Vec<_>>().join(", ")
+    software.values().map(|(module, version)| format!("{module} {version}")).collect::<Vec<_>>().join(", ")
 }
 
 /// The way out for hosts that have another processor than the declared one.
@@ -159,8 +161,17 @@ fn declare_processor(check: &RequirementCheck) -> String {
 }
 
 /// The way out where the locked bytes are for another processor or C library.
-fn lock_another_build(system: &str) -> String {
-    format!("put a build for {system} into install/, remove the old entry from cluster.lock, and run `esplan lock`")
+fn lock_another_build(software: &NewSoftware, system: &str) -> String {
+    format!(
+        "provide a build for {system} in a source of the module, such as install/, then run `{}`",
+        refresh(software)
+    )
+}
+
+/// The command that locks this software anew.
+fn refresh(software: &NewSoftware) -> String {
+    let modules: BTreeSet<&str> = software.values().map(|(module, _)| module.as_str()).collect();
+    format!("esplan lock --refresh {}", Vec::from_iter(modules).join(" --refresh "))
 }
 
 /// The way out for a kernel setting.

@@ -86,7 +86,7 @@ fn x86_programs_under_arm_names_are_refused() {
     let renamed = platform(Processor::Aarch64, Some(&programs(&[Processor::X86_64], Some("2.99"))));
     let found = first_plan(&renamed, "aarch64", glibc("2.36"));
     assert!(found.starts_with("refused: node1: the processor is aarch64; ") && found.lines().count() == 1, "{found}");
-    assert!(found.contains(" have programs only for x86_64; help: put a build for aarch64 into install/"), "{found}");
+    assert!(found.contains(" have programs only for x86_64; help: provide a build for aarch64 "), "{found}");
 }
 
 #[test]

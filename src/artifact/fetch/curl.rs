@@ -119,7 +119,7 @@ fn failure(exit_code: Option<i32>, status: Option<u16>, reason: String) -> CurlO
         (_, Some(status @ (408 | 429 | 500..))) => CurlOutcome::Transient(answered(status)),
         // Object stores answer 403 for a file that they do not have.
         (_, Some(status @ 400..)) => CurlOutcome::Absent(answered(status)),
-        (Some(37), _) => CurlOutcome::Absent("there is no such file".to_owned()),
+        (Some(37), _) => CurlOutcome::Absent("no such file".to_owned()),
         (Some(28), None | Some(300..)) => CurlOutcome::Silent(reason),
         // A proxy has refused the tunnel.
         (Some(56), _) if reason.contains("CONNECT") => CurlOutcome::Unreachable(reason),

@@ -10,9 +10,6 @@ use super::service::Service;
 use super::waves::Waves;
 use super::{Members, Note, Reason, Roll, StepKind, Wave};
 
-/// How many steps `esapply` runs at a time. More instances can't wait for each other in the steps that start them.
-const MOST_WAITING: usize = 50;
-
 /// Instances of one service that do not serve.
 #[derive(Default)]
 struct Broken<'p, 'a> {
@@ -119,8 +116,7 @@ impl<'p, 'a> Service<'p, 'a> {
     fn bring_up(&mut self, broken: &Broken<'p, 'a>, start: Start<'_>) {
         let all = broken.all();
         let Some(first) = all.first() else { return };
-        let waits_apart =
-            all.len() > MOST_WAITING || all.iter().any(|facts| facts.declared.tier != first.declared.tier);
+        let waits_apart = all.iter().any(|facts| facts.declared.tier != first.declared.tier);
         // A rollback holds its role at the previous generation. Among several roles, the one that fails its gate need not
         // be the one with the mistake.
         let has_several_roles = all.iter().any(|facts| facts.id().role != first.id().role);

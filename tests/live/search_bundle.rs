@@ -24,10 +24,12 @@ roles { opensearch on="node1"; }
 /// Takes the bundles of Java, OpenSearch and the plugins. As in the vendor's bundle, the settings of plugins are below `config/`.
 const ASSEMBLE: &str = r#"
 top=opensearch-2.19.1
-mkdir -p $top/jdk $top/config/opensearch-observability
-tar -xf "$1" -C $top/jdk
-shift
-for bundle; do tar -xf "$bundle" -C $top; done
+for folder in jdk . plugins/opensearch-security plugins/opensearch-job-scheduler; do
+    mkdir -p $top/$folder
+    tar -xf "$1" -C $top/$folder
+    shift
+done
+mkdir $top/config/opensearch-observability
 mv $top/plugins/opensearch-security/config $top/config/opensearch-security
 echo 'opensearch.observability: {}' >$top/config/opensearch-observability/observability.yml
 tar -c $top | gzip -1 >install/$top-linux-x64.tar.gz

@@ -221,17 +221,25 @@ replace_link() {
     }
 }
 
+# is_on_trial ROLE: whether the current generation has not been healthy yet
+is_on_trial() {
+    [ -L "conf/$1/current" ] && [ "$(cat "conf/$1/trial" 2>/dev/null)" = "$(readlink "conf/$1/current")" ]
+}
+
+# end_first_start ROLE: makes the next start an ordinary one, unless no generation of the instance has worked yet
+end_first_start() {
+    if [ -L "conf/$1/previous" ] || ! is_on_trial "$1"; then erase "run/$1.first"; fi
+}
+
 # point ROLE GENERATION: points `current` at a generation. `previous` keeps the last generation for a rollback, also by
-# a run that continues a lost one; a rollback removes it. `trial` names a generation that has not been healthy yet: a
-# rollback never goes there, so after it `previous` stays the same.
+# a run that continues a lost one; a rollback removes it. `trial` names a generation that has not been healthy yet, the
+# first one too: a rollback never goes there, so after it `previous` stays the same.
 point() {
     old=$(readlink "conf/$1/current") || old=
-    [ -n "$old" ] && [ "$old" != "$2" ] && [ -L "conf/$1/previous" ] && [ "$(cat "conf/$1/trial" 2>/dev/null)" = "$old" ] &&
-        old=$(readlink "conf/$1/previous")
     if [ -L "conf/$1/previous" ] && [ "$(readlink "conf/$1/previous")" = "$2" ]; then
         rm -f -- "conf/$1/previous" "conf/$1/trial"
-    elif [ -n "$old" ] && [ "$old" != "$2" ]; then
-        replace_link "$old" "conf/$1/previous"
+    elif [ "$old" != "$2" ]; then
+        [ -z "$old" ] || is_on_trial "$1" || replace_link "$old" "conf/$1/previous"
         printf '%s\n' "$2" >"conf/$1/.tmp-trial"
         mv -f -- "conf/$1/.tmp-trial" "conf/$1/trial"
     fi

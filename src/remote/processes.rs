@@ -25,7 +25,11 @@ impl<T: Transport> RemoteHost<T> {
         let (role, program) = (instance.id.role.as_str(), instance.process.program.as_str());
         let (flag, drained) = (format!("run/{role}.first"), format!("run/{role}.drained"));
         let mut calls = Calls::default();
-        calls.add(if first { "write" } else { "erase" }, [flag.as_str()]);
+        if first {
+            calls.add("write", [flag.as_str()]);
+        } else {
+            calls.add("end_first_start", [role]);
+        }
         // A drained instance may get new data as soon as it runs.
         calls.add("erase", [drained.as_str()]).add("reloaded", [role]).add("entry", [role]);
         let action = format!("starting {role}");

@@ -205,7 +205,8 @@ async fn a_generation_stays_on_trial_until_it_is_accepted_or_left() {
         let seen = lab.observe(&[one]).await.instances["one"].clone();
         (seen.on_trial, seen.previous.map(|previous| previous.generation))
     };
-    assert_eq!(seen(&old).await, (false, None), "the first one replaces nothing");
+    assert_eq!(seen(&old).await, (true, None), "the first one has not worked yet");
+    lab.accept(&old).await;
     lab.switch(&bad).await;
     assert_eq!(seen(&bad).await, (true, Some(old.content_generation)));
     lab.switch(&good).await;

@@ -279,3 +279,25 @@ async fn a_lost_holder_is_noticed() {
     // No process of the service keeps the lock.
     until("the free lock", async || lab.machine.lock(&lab.prefix, &claim("two@b pid 2")).await.is_ok()).await;
 }
+
+#[tokio::test]
+async fn the_correction_of_a_failed_first_start_is_a_first_start_without_a_way_back() {
+    let lab = Lab::new("first");
+    let make = |text: &str| lab.instance("one", "exec sleep 600", vec![rendered("app.conf", text, 0o644)]);
+    let [bad, good] = ["bad", "good"].map(make);
+    lab.prepare(&[&bad], &[]).await.expect("prepared");
+    lab.switch(&bad).await;
+    lab.run(Op::Supervise { host: Arc::clone(&lab.host) }).await.expect("supervised");
+    let flag = lab.path("run/one.first");
+    fs::write(&flag, "").expect("the flag of a first start");
+    lab.switch(&good).await;
+    assert_eq!(lab.observe(&[&good]).await.instances["one"].previous, None);
+    lab.start(&good).await.expect("started");
+    assert!(flag.exists());
+    lab.stop(&good).await.expect("stopped");
+    lab.accept(&good).await;
+    fs::write(&flag, "").expect("a flag that a lost run has left");
+    lab.start(&good).await.expect("started");
+    assert!(!flag.exists());
+    lab.stop(&good).await.expect("stopped");
+}

@@ -5,6 +5,7 @@ a time runs: it gives way at every call that could be interrupted on a real host
 import random
 import threading
 from contextlib import contextmanager
+from operator import attrgetter
 from typing import Dict, Iterator, List, Optional, Tuple
 
 from claims import DONE, FAILED, LOST, RUNNING, Busy, Job, Machine, NoAnswer, Run, Spec, Store
@@ -17,6 +18,20 @@ class Crash(BaseException):
     """The program dies here."""
 
 
+class Turn:
+    """A thread waits here until another one lets it run. A plain lock is several times quicker than a semaphore."""
+
+    def __init__(self) -> None:
+        self.lock = threading.Lock()
+        self.lock.acquire()
+
+    def give(self) -> None:
+        self.lock.release()
+
+    def wait(self) -> None:
+        self.lock.acquire()
+
+
 class World:
     """Runs the hosts in the order of time. While it is calm nothing goes wrong."""
 
@@ -24,29 +39,36 @@ class World:
         self.random = random.Random(seed)
         self.spec = spec
         self.time = 1_700_000_000.0
+        self.end = self.time
         self.calm = False
         self.records: Dict[str, Tuple[int, str]] = {}
         # Every text that was written, in order.
         self.written: List[str] = []
         # What really started: the token and the host.
         self.started: List[Tuple[str, str]] = []
+        self.error: Optional[Exception] = None
         self.hosts = [SimulatedHost(self, f"node{number + 1}") for number in range(hosts)]
-        self.turn = threading.Semaphore(0)
+        self.turn = Turn()
 
     def run(self, seconds: float) -> None:
-        end = self.time + seconds
-        while True:
-            host = min(self.hosts, key=lambda host: host.wakes)
-            if host.wakes > end:
-                self.time = end
-                return
-            self.time = max(self.time, host.wakes)
-            host.go_on()
+        self.end = self.time + seconds
+        host = self.advance()
+        if host:
+            host.turn.give()
+            self.turn.wait()
+        if self.error:
+            raise self.error
+
+    def advance(self) -> Optional["SimulatedHost"]:
+        """Sets the time to that of the host that wakes next. None at the end of the run."""
+        host = min(self.hosts, key=attrgetter("wakes"))
+        self.time = min(max(self.time, host.wakes), self.end)
+        return host if host.wakes <= self.end else None
 
     def close(self) -> None:
         for host in self.hosts:
             host.closing = True
-            host.go_on()
+            host.turn.give()
             host.thread.join()
 
     def happens(self, probability: float) -> bool:
@@ -71,31 +93,26 @@ class SimulatedHost(Machine):
         self.locked_until = 0.0
         self.wakes = world.time + world.random.uniform(0, TICK)
         self.closing = False
-        self.error: Optional[Exception] = None
-        self.resumed = threading.Semaphore(0)
+        self.turn = Turn()
         self.thread = threading.Thread(target=self.live, daemon=True)
         self.thread.start()
 
-    def go_on(self) -> None:
-        self.resumed.release()
-        self.world.turn.acquire()
-        if self.error:
-            raise self.error
-
     def give_way(self, seconds: float) -> None:
         self.wakes = self.world.time + seconds
-        self.world.turn.release()
-        self.resumed.acquire()
+        host = self.world.advance()
+        if host is not self:
+            (host or self.world).turn.give()
+            self.turn.wait()
         if self.closing:
             raise Crash
 
     def live(self) -> None:
-        self.resumed.acquire()
+        self.turn.wait()
         try:
             self.run_program()
         except Exception as error:
-            self.error = error
-        self.world.turn.release()
+            self.world.error = error
+            self.world.turn.give()
 
     def run_program(self) -> None:
         """The program starts again after each crash, and when its job is another one."""

@@ -22,9 +22,10 @@ def at(text: str) -> float:
 class Times(unittest.TestCase):
     def seen(self, schedule: Daily, begin: str, days: int) -> List[str]:
         """The days in the order in which a clock that is looked at each minute makes them due."""
-        known = [schedule.last(at(begin)).name]
+        start = at(begin)
+        known = [schedule.last(start).name]
         for minute in range(days * 24 * 60):
-            name = schedule.last(at(begin) + minute * MINUTE).name
+            name = schedule.last(start + minute * MINUTE).name
             if name > known[-1]:
                 known.append(name)
         return known[1:]

@@ -5,6 +5,7 @@
 
 use super::ExprError;
 use super::compiled::CompiledTemplate;
+use super::few_names::few_names;
 use minijinja::value::{Object, ValueKind};
 use minijinja::{Environment, Error, ErrorKind, State, Value};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -65,6 +66,9 @@ fn evaluate(state: &State, compile: Compile, rows: &Value, expression: &Value) -
     {
         return Err(failed("`where` and `each` can be nested four times at most"));
     }
+    if rows.len() == Some(0) {
+        return Ok(Vec::new());
+    }
     let results = Arc::new(Mutex::new(Vec::new()));
     let kept = Arc::clone(&results);
     let keep = Value::from_function(move |row: Value, result: Value| {
@@ -77,7 +81,7 @@ fn evaluate(state: &State, compile: Compile, rows: &Value, expression: &Value) -
     // One loop for all rows, so that the engine counts the work of all of them together.
     let source = format!("{{% for {parameter} in _rows %}}{{{{ _keep({parameter}, ({text})) }}}}{{% endfor %}}");
     let compiled = compile(&source).map_err(|error| failed(&error.message))?;
-    let own = Value::from_pairs([("_rows", rows.clone()), ("_keep", keep), (DEPTH, Value::from(depth + 1))]);
+    let own = few_names([("_rows", rows.clone()), ("_keep", keep), (DEPTH, Value::from(depth + 1))]);
     let context = minijinja::value::merge_maps([names.clone(), own]);
     // A place in this loop is no place in the module's text, so the error is made anew.
     let without_place = |error: Error| Error::new(error.kind(), error.detail().unwrap_or("it fails").to_owned());

@@ -2,6 +2,7 @@
 
 use super::bounded::{BoundedText, to_json};
 use super::compiled::{ByText, CompiledTemplate};
+use super::few_names::few_names;
 use super::{ExprError, ExprErrorKind, each_row, functions, rows, scan};
 use minijinja::syntax::SyntaxConfig;
 use minijinja::value::{Enumerator, Object, ObjectRepr, Serde};
@@ -91,9 +92,9 @@ impl Context {
         Self(Value::from(Serde(data)))
     }
 
-    /// A context of shared values.
+    /// A context of a few shared values.
     pub fn of(names: impl IntoIterator<Item = (String, SharedValue)>) -> Self {
-        Self(SharedValue::map(names).0)
+        Self(few_names(names.into_iter().map(|(name, value)| (name, value.0))))
     }
 
     /// This context with the names of another one, which win over its own.
@@ -228,6 +229,6 @@ pub(super) fn attributes(text: &str, name: &str) -> Result<BTreeSet<String>, Exp
 }
 
 fn only_context(names: impl IntoIterator<Item = String>) -> BTreeSet<String> {
-    let global = |name: &String| ENGINE.globals().any(|(known, _)| known == name);
-    names.into_iter().filter(|name| !global(name)).collect()
+    static GLOBALS: LazyLock<BTreeSet<&str>> = LazyLock::new(|| ENGINE.globals().map(|(name, _)| name).collect());
+    names.into_iter().filter(|name| !GLOBALS.contains(name.as_str())).collect()
 }

@@ -9,6 +9,7 @@ mod compiled;
 mod each_row;
 mod engine;
 mod error;
+mod few_names;
 mod functions;
 mod named;
 mod pieces;

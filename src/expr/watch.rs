@@ -6,6 +6,7 @@
 //! ten thousand hosts is rendered once, and a file that reads the rack is rendered once for each rack.
 
 use super::engine::{Context, SharedValue};
+use super::few_names::few_names;
 use minijinja::Value;
 use minijinja::value::{DynObject, Enumerator, Object, ObjectRepr, ValueKind};
 use std::collections::BTreeMap;
@@ -41,16 +42,13 @@ impl Watched {
         let watch = |(number, (name, value)): (usize, &(String, Value))| {
             (name.clone(), Value::from_object(WatchedName { number, value: value.clone(), log: Arc::clone(&self.log) }))
         };
-        Context(minijinja::value::merge_maps([
-            context.0.clone(),
-            Value::from_pairs(self.names.iter().enumerate().map(watch)),
-        ]))
+        Context(minijinja::value::merge_maps([context.0.clone(), few_names(self.names.iter().enumerate().map(watch))]))
     }
 
     /// A context with these names in it, not watched.
     #[must_use]
     pub fn plain(&self, context: &Context) -> Context {
-        let names = Value::from_pairs(self.names.iter().map(|(name, value)| (name.clone(), value.clone())));
+        let names = few_names(self.names.iter().cloned());
         Context(minijinja::value::merge_maps([context.0.clone(), names]))
     }
 

@@ -5,49 +5,91 @@ use crate::desired::{self, Platform};
 use crate::diag::{Code, Diag, Diagnostics};
 use crate::lock::{Lock, made_up_lock};
 use crate::model::{Contents, Digest, ModuleCase, ModuleName, Secret};
+use std::collections::VecDeque;
+use std::sync::Arc;
 
 /// The name of a case's `cluster.kdl` in reports.
 pub(super) const FILE: &str = "(declaration)";
 
+/// How many platforms of a module are kept. Cases with the same declaration mostly stand close together.
+const KEPT_PLATFORMS: usize = 16;
+
 /// A declaration that can be rendered.
 pub(super) struct CasePlatform {
     pub(super) loaded: Loaded,
-    pub(super) platform: Platform,
+    pub(super) platform: Arc<Platform>,
 }
 
-/// Reads and renders a declaration. The error has its mistakes, with their texts.
-pub(super) fn render(
-    files: &dyn Files,
-    modules: &KnownModules,
-    module: &ModuleName,
-    case: &ModuleCase,
-    text: &str,
-) -> Result<CasePlatform, Vec<Diag>> {
-    let folder = &case.folder;
-    let path = format!("{folder}/{FILE}");
-    let (loaded, mistakes, sources) = modules.load(&CaseFiles { files, folder, path: &path, text }, &path);
-    let reports = |mistakes: Diagnostics| mistakes.into_reports(&sources);
-    let loaded = loaded.ok_or_else(|| reports(mistakes))?;
-    let lock = lock_of(case, module, &loaded).map_err(|diag| vec![*diag])?;
-    let (platform, mistakes) = expand_alone(&loaded, &lock);
-    Ok(CasePlatform { platform: platform.ok_or_else(|| reports(mistakes))?, loaded })
+/// Everything of a case that its platform depends on.
+#[derive(PartialEq, Eq)]
+struct CaseDeclaration<'a> {
+    text: &'a str,
+    folder: &'a str,
+    locked_source: Option<&'a str>,
+    contains: Option<Vec<&'a str>>,
+}
+
+/// Renders the declarations of a module's cases. Many cases differ only in their answers, and share a platform.
+pub(super) struct CasePlatforms<'a> {
+    files: &'a dyn Files,
+    modules: &'a mut KnownModules,
+    module: &'a ModuleName,
+    /// The one that was used last comes first.
+    recent: VecDeque<(CaseDeclaration<'a>, Arc<CasePlatform>)>,
+}
+
+impl<'a> CasePlatforms<'a> {
+    pub(super) const fn new(files: &'a dyn Files, modules: &'a mut KnownModules, module: &'a ModuleName) -> Self {
+        Self { files, modules, module, recent: VecDeque::new() }
+    }
+
+    /// The platform of a case's declaration, or of its `before`. The error has its mistakes, with their texts.
+    pub(super) fn of(&mut self, case: &'a ModuleCase, text: &'a str) -> Result<Arc<CasePlatform>, Vec<Diag>> {
+        let declaration = CaseDeclaration {
+            text,
+            folder: &case.folder,
+            locked_source: case.locked_source.as_deref(),
+            contains: case.contains.as_ref().map(|paths| paths.iter().map(|path| path.as_str()).collect()),
+        };
+        let position = self.recent.iter().position(|(earlier, _)| *earlier == declaration);
+        let platform = match position.and_then(|position| self.recent.remove(position)) {
+            Some((_, platform)) => platform,
+            None => Arc::new(self.render(&declaration)?),
+        };
+        self.recent.push_front((declaration, Arc::clone(&platform)));
+        self.recent.truncate(KEPT_PLATFORMS);
+        Ok(platform)
+    }
+
+    fn render(&mut self, declaration: &CaseDeclaration<'_>) -> Result<CasePlatform, Vec<Diag>> {
+        let CaseDeclaration { text, folder, .. } = *declaration;
+        let path = format!("{folder}/{FILE}");
+        let files = CaseFiles { files: self.files, folder, path: &path, text };
+        let (loaded, mistakes, sources) = self.modules.load_and_keep(&files, &path);
+        let reports = |mistakes: Diagnostics| mistakes.into_reports(&sources);
+        let loaded = loaded.ok_or_else(|| reports(mistakes))?;
+        let lock = lock_of(declaration, self.module, &loaded).map_err(|diag| vec![*diag])?;
+        let (platform, mistakes) = expand_alone(&loaded, &lock);
+        Ok(CasePlatform { platform: Arc::new(platform.ok_or_else(|| reports(mistakes))?), loaded })
+    }
 }
 
 /// A made-up lock with what a case says about the software of its module.
-fn lock_of(case: &ModuleCase, module: &ModuleName, loaded: &Loaded) -> Result<Lock, Box<Diag>> {
+fn lock_of(case: &CaseDeclaration<'_>, module: &ModuleName, loaded: &Loaded) -> Result<Lock, Box<Diag>> {
     let artifact = loaded.modules.get(module).and_then(|module| module.artifact.as_ref());
-    let parts: Vec<&String> = artifact.iter().flat_map(|artifact| &artifact.parts).map(|part| &part.path).collect();
-    if let Some(unknown) = case.contains.iter().flatten().find(|path| !parts.contains(&&path.value)) {
+    let parts: Vec<&str> =
+        artifact.iter().flat_map(|artifact| &artifact.parts).map(|part| part.path.as_str()).collect();
+    if let Some(unknown) = case.contains.iter().flatten().find(|path| !parts.contains(path)) {
         let diag = Diag::nowhere(Code::Unresolved, format!("the software of {module} has no part `{unknown}`"));
         return Err(Box::new(diag.help("`contains` takes the paths that `part` names in `artifact`")));
     }
     let contents = case.contains.as_ref().map(|contained| {
-        let parts = parts.iter().map(|path| ((*path).clone(), contained.iter().any(|one| one.value == **path)));
+        let parts = parts.iter().map(|path| ((*path).to_owned(), contained.contains(path)));
         Contents { parts: parts.collect(), ..Contents::default() }
     });
     let mut lock = made_up_lock(&loaded.cluster);
     for (_, locked) in lock.artifacts.iter_mut().filter(|(key, _)| key.module == *module) {
-        locked.source = case.locked_source.clone().unwrap_or_default();
+        case.locked_source.unwrap_or_default().clone_into(&mut locked.source);
         locked.contents.clone_from(&contents);
     }
     Ok(lock)

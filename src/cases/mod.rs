@@ -22,6 +22,7 @@ use crate::config::{self, Files, KnownModules};
 use crate::diag::{Diag, Place, Sources};
 use crate::model::ModuleName;
 use coverage::Coverage;
+use declaration::CasePlatforms;
 use run::CaseRun;
 
 /// What the cases of one module have shown.
@@ -53,7 +54,8 @@ pub struct CaseFailure {
     pub message: String,
 }
 
-/// Runs the cases of a module. `folder` is the folder of modules that has it.
+/// Runs the cases of a module. `folder` is the folder of modules that has it. The modules that its cases need are read
+/// unless they are known.
 ///
 /// # Errors
 /// The mistakes in the module and in the files of its cases, with their texts.
@@ -63,6 +65,8 @@ pub async fn test_module(
     name: &str,
     folder: &str,
 ) -> Result<ModuleReport, Vec<Diag>> {
+    let mut modules = modules.clone();
+    modules.add(files, [name]);
     let found = modules.module(files, name)?;
     let module = &found.module;
     let folders: Vec<String> =
@@ -73,14 +77,16 @@ pub async fn test_module(
         return Err(mistakes.into_reports(&sources));
     }
     let mut coverage = Coverage::new(module);
+    let mut platforms = CasePlatforms::new(files, &mut modules, &module.name.value);
     let mut results = Vec::new();
     for case in &cases {
-        let failures = CaseRun { files, modules, module, case }.run(&mut coverage).await;
+        let failures = CaseRun { module, case }.run(&mut platforms, &mut coverage).await;
         let failures = failures
             .into_iter()
             .map(|failure| CaseFailure { place: sources.place(failure.span), message: failure.value });
         results.push(CaseOutcome { name: case.name.value.clone(), failures: failures.collect() });
     }
+    drop(platforms);
     let uncovered = coverage.uncovered(modules.sources());
     Ok(ModuleReport { module: module.name.value.clone(), cases: results, uncovered })
 }

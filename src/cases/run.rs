@@ -3,12 +3,11 @@
 use super::consequences::CaseChange;
 use super::converged::converged;
 use super::coverage::{Coverage, Decided};
-use super::declaration::{self, CasePlatform};
+use super::declaration::{self, CasePlatform, CasePlatforms};
 use super::drift::CaseDrift;
 use super::probed::CaseProbes;
 use super::rendered::{self, RenderedParts};
 use super::text::{Unmet, compare, compare_verdict, has};
-use crate::config::{Files, KnownModules};
 use crate::desired::{Instance, ModuleObjection, Platform};
 use crate::diag::{Diag, Spanned};
 use crate::inventory::{self, Inventory, Observation};
@@ -16,12 +15,10 @@ use crate::model::{Expectation, Expected, ExpectedVerdict, InstanceId, Module, M
 use crate::plan::{self, Plan, PlanInput, PlanOptions, PlanReport};
 use crate::probe::{GivenAnswers, Prober, is_named};
 use crate::render::{self, DiffStyle, TextOptions};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 /// A case with its module.
 pub(super) struct CaseRun<'a> {
-    pub(super) files: &'a dyn Files,
-    pub(super) modules: &'a KnownModules,
     pub(super) module: &'a Module,
     pub(super) case: &'a ModuleCase,
 }
@@ -35,12 +32,17 @@ struct CaseWorld {
     own_instances: Vec<InstanceId>,
     answers: Arc<GivenAnswers>,
     prober: Prober,
+    plan: OnceLock<(Plan, PlanReport)>,
 }
 
-impl CaseRun<'_> {
+impl<'a> CaseRun<'a> {
     /// What is not as expected, each at its place.
-    pub(super) async fn run(&self, coverage: &mut Coverage<'_>) -> Vec<Spanned<String>> {
-        let declared = self.render(&self.case.declaration);
+    pub(super) async fn run(
+        &self,
+        platforms: &mut CasePlatforms<'a>,
+        coverage: &mut Coverage<'_>,
+    ) -> Vec<Spanned<String>> {
+        let declared = platforms.of(self.case, &self.case.declaration);
         let refusals = declared.as_ref().map_or_else(Clone::clone, |declared| declared.platform.file_conflicts.diags());
         let of_case = |message| vec![Spanned::new(message, self.case.name.span)];
         let declared = match declared {
@@ -53,7 +55,7 @@ impl CaseRun<'_> {
             return of_case(format!("{}: {}", failed.name, failed.message));
         }
         coverage.accepted(&declared.loaded.cluster);
-        let world = match self.world(declared) {
+        let world = match self.world(&declared, platforms) {
             Ok(world) => world,
             Err(failure) => return vec![failure],
         };
@@ -63,10 +65,6 @@ impl CaseRun<'_> {
             failures.extend(unmet.map(|message| Spanned::new(message, expectation.span)));
         }
         failures
-    }
-
-    fn render(&self, text: &str) -> Result<CasePlatform, Vec<Diag>> {
-        declaration::render(self.files, self.modules, &self.module.name.value, self.case, text)
     }
 
     fn compare_refusals(&self, refusals: &[Diag], coverage: &mut Coverage<'_>) -> Vec<Spanned<String>> {
@@ -90,14 +88,17 @@ impl CaseRun<'_> {
         failures
     }
 
-    fn world(&self, CasePlatform { loaded, mut platform }: CasePlatform) -> Result<CaseWorld, Spanned<String>> {
+    fn world(&self, declared: &CasePlatform, platforms: &mut CasePlatforms<'a>) -> Result<CaseWorld, Spanned<String>> {
+        let (loaded, mut platform) = (&declared.loaded, Arc::clone(&declared.platform));
         let mut inventory = None;
         if let Some(before) = &self.case.before {
             let refused = |refusals: Vec<Diag>| format!("`before` is refused:\n{}", in_words(&refusals));
-            let before =
-                self.render(before).map_err(|refusals| Spanned::new(refused(refusals), self.case.name.span))?;
+            let before = platforms
+                .of(self.case, before)
+                .map_err(|refusals| Spanned::new(refused(refusals), self.case.name.span))?;
             let observed = self.observed(&before.platform);
-            platform = platform.with_observed(&observed, &|name| before.loaded.modules.get(name).cloned());
+            let earlier_module = |name: &_| before.loaded.modules.get(name).cloned();
+            platform = Arc::new(Arc::unwrap_or_clone(platform).with_observed(&observed, &earlier_module));
             inventory = Some(observed);
         }
         let all_instances = || platform.declared.keys().chain(platform.removed.keys());
@@ -112,9 +113,9 @@ impl CaseRun<'_> {
         let mut own_instances: Vec<InstanceId> = declared.chain(removed.map(|one| one.id.clone())).collect();
         own_instances.sort();
         let down = self.case.down.iter().map(|name| name.value.clone()).collect();
-        let (platform, answers) = (Arc::new(platform), Arc::new(GivenAnswers::new(self.case.answers.clone(), down)));
+        let answers = Arc::new(GivenAnswers::new(self.case.answers.clone(), down));
         let prober = Prober::with_answers(Arc::clone(&platform), Arc::clone(&answers));
-        Ok(CaseWorld { platform, inventory, own_instances, answers, prober })
+        Ok(CaseWorld { platform, inventory, own_instances, answers, prober, plan: OnceLock::new() })
     }
 
     /// Hosts that run a platform, with the files that the case has found in its data.
@@ -150,7 +151,7 @@ impl CaseRun<'_> {
             Expected::Plan(text) => {
                 let (plan, report) = world.plan()?;
                 let options = TextOptions { diff: DiffStyle::None, ..TextOptions::default() };
-                compare("the plan", &render::text(&plan, &report, &options), None, text)
+                compare("the plan", &render::text(plan, report, &options), None, text)
             }
             Expected::Drift(text) => {
                 let drift = CaseDrift { module: self.module, platform, prober: &world.prober, answers: &world.answers };
@@ -256,9 +257,9 @@ impl CaseWorld {
         self.inventory.as_ref().ok_or_else(|| "this needs `before`: what the hosts run".to_owned())
     }
 
-    fn plan(&self) -> Result<(Plan, PlanReport), String> {
-        let inventory = self.before()?;
-        Ok(plan::plan(&PlanInput { platform: &self.platform, inventory, options: &PlanOptions::default() }))
+    fn plan(&self) -> Result<&(Plan, PlanReport), String> {
+        let input = PlanInput { platform: &self.platform, inventory: self.before()?, options: &PlanOptions::default() };
+        Ok(self.plan.get_or_init(|| plan::plan(&input)))
     }
 
     /// Whether the planner evaluates a step for an instance.

@@ -8,7 +8,7 @@ use super::format::PlainFormat;
 use super::terminal::Terminal;
 use super::{built_in, load};
 use crate::cases::{self, CaseOutcome, ModuleReport, Uncovered};
-use crate::config::{KnownModules, ModuleOrigin};
+use crate::config::{KnownModules, ModuleOrigin, ModuleSearchPath};
 use crate::diag::Place;
 use crate::render::count;
 use serde_json::json;
@@ -42,9 +42,13 @@ pub(super) fn test(common: &CommonFlags, flags: &ModuleTestFlags, terminal: &Ter
     if !mistakes.is_empty() {
         return Err(CliError::Diagnostics(mistakes));
     }
-    let in_use = LazyLock::new(|| KnownModules::read(&DiskFiles, search_path.clone()));
+    // The cases of one module need few others.
+    let known = |folders: ModuleSearchPath| {
+        if flags.names.is_empty() { KnownModules::read(&DiskFiles, folders) } else { KnownModules::new(folders) }
+    };
+    let in_use = LazyLock::new(|| known(search_path.clone()));
     // Cases are not pinned. Those of this release are about its own modules.
-    let of_release = LazyLock::new(|| KnownModules::read(&DiskFiles, built_in::FOLDER));
+    let of_release = LazyLock::new(|| known(built_in::FOLDER.into()));
     let names: Vec<&String> =
         if flags.names.is_empty() { folders.keys().collect() } else { flags.names.iter().collect() };
     let runtime = Handle::current();

@@ -8,6 +8,7 @@ use super::{Files, ModuleWithFiles, load_module_files};
 use crate::diag::{Diag, Diagnostics, Sources};
 use crate::primitives::ModuleName;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 /// The modules of some folders, for a program that loads many cluster files with them. Reading modules takes longer than
 /// everything else about a small platform.
@@ -20,21 +21,39 @@ pub struct KnownModules {
 }
 
 impl KnownModules {
-    /// Reads all modules. Those with mistakes are read again with each cluster file that uses them, which reports them.
+    /// Reads no module yet.
+    pub fn new(modules: impl Into<ModuleSearchPath>) -> Self {
+        Self { folders: modules.into(), modules: BTreeMap::new(), sources: Sources::new() }
+    }
+
+    /// Reads all modules.
     pub fn read(files: &dyn Files, modules: impl Into<ModuleSearchPath>) -> Self {
-        let (folders, cx, mut sources) = (modules.into(), Cx::default(), Sources::new());
-        let mut library = Library::open(files, &folders, &cx);
-        let names: Vec<ModuleName> = library.names.iter().filter_map(|name| ModuleName::new(name).ok()).collect();
-        for name in &names {
-            library.need(name, &cx, &mut sources);
+        let mut known = Self::new(modules);
+        let (folders, _) = known.folders.modules(files);
+        known.add(files, folders.keys().map(String::as_str));
+        known
+    }
+
+    /// Reads these modules and what they require, unless they are known. Those with mistakes are read again with each
+    /// cluster file that uses them, which reports them.
+    pub fn add<'n>(&mut self, files: &dyn Files, names: impl IntoIterator<Item = &'n str>) {
+        let names = names.into_iter().filter_map(|name| ModuleName::new(name).ok());
+        let unknown: Vec<ModuleName> = names.filter(|name| !self.modules.contains_key(name)).collect();
+        if unknown.is_empty() {
+            return;
         }
-        let sound = names.into_iter().filter(|name| !library.broken.contains(name));
-        let known = sound.filter_map(|name| {
-            let module = library.read.get(&name).cloned().flatten()?;
-            let files = library.files_of(std::slice::from_ref(&name));
-            Some((name, KnownModule { module, files }))
+        let cx = Cx::default();
+        let mut library = Library::open(files, &self.folders, &cx).with_known(&self.modules);
+        for name in &unknown {
+            library.need(name, &cx, &mut self.sources);
+        }
+        let sound = library.read.iter().filter(|(name, _)| !library.broken.contains(name));
+        let with_files = sound.filter_map(|(name, module)| {
+            let files = library.files_of(std::slice::from_ref(name));
+            Some((name.clone(), KnownModule { module: module.clone()?, files }))
         });
-        Self { modules: known.collect(), folders, sources }
+        let read: Vec<_> = with_files.collect();
+        self.modules.extend(read);
     }
 
     /// The texts to which the places in the modules refer.
@@ -64,5 +83,19 @@ impl KnownModules {
         let loaded = read_cluster(files, path, library, &mut sources, Reach::InUse, &cx);
         let diagnostics = cx.into_diagnostics();
         (loaded.filter(|_| diagnostics.is_empty()), diagnostics, sources)
+    }
+
+    /// Like [`Self::load`]. The modules of a file without mistakes are known afterwards.
+    pub fn load_and_keep(&mut self, files: &dyn Files, path: &str) -> (Option<Loaded>, Diagnostics, Sources) {
+        let (loaded, diagnostics, sources) = self.load(files, path);
+        let is_new = |name: &ModuleName| !self.modules.contains_key(name);
+        if let Some(loaded) = loaded.as_ref().filter(|loaded| loaded.modules.keys().any(is_new)) {
+            for (name, module) in &loaded.modules {
+                let files = loaded.module_files.iter().filter(|file| file.module == *name).cloned().collect();
+                self.modules.insert(name.clone(), KnownModule { module: Arc::clone(module), files });
+            }
+            self.sources = sources.clone();
+        }
+        (loaded, diagnostics, sources)
     }
 }

@@ -1,16 +1,15 @@
 //! `esplan adopt`: processes that were found on hosts become a file that validates, whatever text the hosts answer with.
 
-use crate::bad::Texts;
 use crate::cli::{folder, run};
+use crate::modules::{Golden, SHIPPED, shipped_modules};
 use es_cluster::adopt::{Adopted, ProcessesByHost, adopt};
-use es_cluster::config::{self, KnownModules, Loaded};
-use es_cluster::diag::Sources;
+use es_cluster::cli::files::DiskFiles;
+use es_cluster::config::Loaded;
 use es_cluster::import::Validator;
 use es_cluster::inventory::{FoundProcess, parse_seek};
 use es_cluster::model::HostName;
 use std::fs;
 use std::net::IpAddr;
-use std::path::Path;
 
 const HOSTS: &str = r#"// Written by somebody who knows the hosts.
 cluster "logs" {
@@ -23,18 +22,8 @@ hosts {
 }
 "#;
 
-fn texts(file: &str) -> Texts {
-    let mut texts = Texts::default();
-    for (path, text) in Texts::below(&Path::new(env!("CARGO_MANIFEST_DIR")).join("modules")).0 {
-        texts.0.insert(format!("modules/{path}"), text);
-    }
-    texts.0.insert("cluster.kdl".to_owned(), file.as_bytes().to_vec());
-    texts
-}
-
 fn load(file: &str) -> Loaded {
-    let mut sources = Sources::new();
-    let (loaded, found) = config::load(&texts(file), "cluster.kdl", "modules", &mut sources);
+    let (loaded, found, _) = SHIPPED.load(&Golden(file), "golden.kdl");
     let found: Vec<String> = found.iter().map(|diag| format!("{} {}", diag.code, diag.message)).collect();
     loaded.unwrap_or_else(|| panic!("{found:#?}\n{file}"))
 }
@@ -43,12 +32,8 @@ pub(crate) fn adopted(looked: &[(&str, Result<Vec<FoundProcess>, String>)]) -> A
     let loaded = load(&format!("{HOSTS}\nroles {{\n}}\n"));
     let looked: ProcessesByHost =
         looked.iter().map(|(host, found)| (HostName::new(host).expect("a name"), found.clone())).collect();
-    let files = texts("");
-    let known = KnownModules::read(&files, "modules");
-    let module = |name: &str| known.module(&files, name).expect("a module").module;
-    let names = files.0.keys().filter_map(|path| path.strip_prefix("modules/")?.strip_suffix(".kdl"));
-    let modules: Vec<_> = names.filter(|name| !name.contains('/')).map(module).collect();
-    adopt(HOSTS, &loaded.cluster, &looked, &modules, &Validator { modules: &known, files: &files, path: "cluster.kdl" })
+    let validator = Validator { modules: &SHIPPED, files: &DiskFiles, path: "cluster.kdl" };
+    adopt(HOSTS, &loaded.cluster, &looked, &shipped_modules(), &validator)
 }
 
 /// A process as it is usually found.

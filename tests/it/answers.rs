@@ -19,7 +19,7 @@ use std::fmt::Write as _;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::string::FromUtf8Error;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::{SystemTime, UNIX_EPOCH};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
@@ -41,15 +41,16 @@ fn folder() -> PathBuf {
 /// The platform of `cluster.kdl` with the shipped modules and these replacements. Instances that are not declared after
 /// them are removed instances.
 fn platform(instead: &BTreeMap<String, String>) -> Arc<Platform> {
+    static WRITTEN: OnceLock<Platform> = OnceLock::new();
     let written = fs::read_to_string(folder().join("cluster.kdl")).expect("the platform");
     let mut text = written.clone();
     for (old, new) in instead {
         assert!(text.contains(old), "cluster.kdl does not say `{old}`");
         text = text.replace(old, new);
     }
-    let before = expanded(&Golden(&written), "golden.kdl");
+    let before = WRITTEN.get_or_init(|| expanded(&Golden(&written), "golden.kdl"));
     let platform = expanded(&Golden(&text), "golden.kdl");
-    let mut inventory = converged(&before);
+    let mut inventory = converged(before);
     for one in before.declared.values().filter(|one| !platform.declared.contains_key(&one.id)) {
         let Some(Observation::Seen(host)) = inventory.hosts.get_mut(&one.id.host) else { continue };
         host.instances.get_mut(one.id.role.as_str()).expect("it is there").about = Some(one.about());

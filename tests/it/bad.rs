@@ -15,6 +15,7 @@ use miette::{GraphicalReportHandler, GraphicalTheme};
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
 
 /// The date of all these checks.
 const TODAY: &str = "2026-06-01";
@@ -121,16 +122,31 @@ pub(crate) fn cases() -> Vec<PathBuf> {
     cases
 }
 
+/// A case with the mistakes that were found in it.
+struct JudgedCase {
+    case: PathBuf,
+    texts: Texts,
+    sources: Sources,
+    found: Diagnostics,
+}
+
+static JUDGED: LazyLock<Vec<JudgedCase>> = LazyLock::new(|| {
+    let base = base();
+    let judge = |case: PathBuf| {
+        let (mut texts, mut sources) = (base.clone(), Sources::new());
+        texts.0.extend(Texts::below(&case).0);
+        let found = stages(&texts, &mut sources);
+        JudgedCase { case, texts, sources, found }
+    };
+    cases().into_iter().map(judge).collect()
+});
+
 #[test]
 fn every_case_is_shown_as_expected() {
     let mut wrong = Vec::new();
-    for case in cases() {
-        let mut texts = base();
-        texts.0.extend(Texts::below(&case).0);
-        let mut sources = Sources::new();
-        let found = stages(&texts, &mut sources);
+    for JudgedCase { case, sources, found, .. } in &*JUDGED {
         assert!(!found.is_empty(), "{} has no mistake", case.display());
-        let shown = shown(found.iter().cloned(), &sources);
+        let shown = shown(found.iter().cloned(), sources);
         wrong.extend(golden::difference(&case.join("expected.txt"), &shown));
     }
     golden::assert_equal(&wrong);
@@ -139,11 +155,8 @@ fn every_case_is_shown_as_expected() {
 /// Other programs get the same mistakes, at places that exist in the files.
 #[test]
 fn every_case_is_reported_to_other_programs() {
-    for case in cases() {
-        let mut texts = base();
-        texts.0.extend(Texts::below(&case).0);
-        let mut sources = Sources::new();
-        let found = stages(&texts, &mut sources).into_reports(&sources);
+    for JudgedCase { case, texts, sources, found } in &*JUDGED {
+        let found: Vec<Diag> = found.iter().map(|diag| diag.clone().with_sources(sources)).collect();
         let sarif: serde_json::Value = serde_json::from_str(&findings::sarif(&found, &[], "1")).expect("SARIF");
         let results = sarif["runs"][0]["results"].as_array().expect("results");
         assert_eq!(results.len(), found.len(), "{}", case.display());
@@ -167,10 +180,7 @@ fn every_case_is_reported_to_other_programs() {
 /// Each report says what was expected at that place or what to write instead, once and in one form.
 #[test]
 fn every_mistake_says_what_was_expected_or_what_to_do() {
-    for case in cases() {
-        let mut texts = base();
-        texts.0.extend(Texts::below(&case).0);
-        let found = stages(&texts, &mut Sources::new());
+    for JudgedCase { case, found, .. } in &*JUDGED {
         for diag in found.iter() {
             let told = format!("{}: {diag:#?}", case.display());
             let help = diag.help.as_deref().unwrap_or_default();

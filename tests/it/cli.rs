@@ -1,5 +1,6 @@
 //! Both programs as a user types them, in a folder and an environment of their own. Only commands that need no host.
 
+use crate::modules::modules;
 use assert_cmd::Command;
 use std::fs;
 use std::path::Path;
@@ -31,10 +32,12 @@ pub fn run(folder: &Path, program: &str, args: &[&str]) -> Did {
         "esplan" => env!("CARGO_BIN_EXE_esplan"),
         _ => env!("CARGO_BIN_EXE_esapply"),
     };
-    let modules = Path::new(env!("CARGO_MANIFEST_DIR")).join("modules");
+    let modules = ["--modules", &modules()];
+    // `validate` checks every module of that folder, and of the built-in ones only those in use.
+    let modules = if args.first() == Some(&"validate") { &[] } else { &modules[..] };
     let output = Command::new(path)
         .args(args)
-        .args(["--modules", &modules.display().to_string()])
+        .args(modules)
         .current_dir(folder)
         .env_clear()
         .env("PATH", std::env::var_os("PATH").unwrap_or_default())
@@ -51,7 +54,7 @@ pub fn run(folder: &Path, program: &str, args: &[&str]) -> Did {
 
 #[test]
 fn a_valid_file_is_called_valid() {
-    let did = run(folder(CLUSTER).path(), "esplan", &["validate"]);
+    let did = run(folder(CLUSTER).path(), "esplan", &["validate", "--modules", &modules()]);
     assert_eq!(
         (did.code, did.stdout.as_str()),
         (0, "small: 3 hosts, 1 role, 3 instances, 3 modules: valid\n"),

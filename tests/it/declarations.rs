@@ -1,10 +1,7 @@
 //! Declarations that a shipped module refuses, each with its report: `fixtures/declarations.json`.
 
 use crate::golden;
-use crate::modules::{Golden, expanded, modules};
-use es_cluster::cli::files::DiskFiles;
-use es_cluster::config::{self, Files as _};
-use es_cluster::diag::Sources;
+use crate::modules::{Golden, expanded, shipped_modules};
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::fs;
@@ -29,9 +26,8 @@ fn every_refused_declaration_has_a_case_with_its_report() {
         let report = refused.err().unwrap_or_else(|| panic!("{name} is accepted"));
         _ = writeln!(told, "{name}\n{report}");
     }
-    for file in DiskFiles.list(&modules()).expect("modules") {
-        let Some(name) = file.strip_suffix(".kdl") else { continue };
-        let module = config::load_module(&DiskFiles, name, &modules(), &mut Sources::new()).0.expect("a module");
+    for module in shipped_modules() {
+        let name = module.name.as_str();
         for refusal in &module.refusals.mistakes {
             let words = |text: &str| text.split_whitespace().collect::<String>().replace('│', "");
             assert!(words(&told).contains(&words(&refusal.help)), "{name}: no case is refused with: {}", refusal.help);

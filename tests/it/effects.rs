@@ -1,11 +1,8 @@
 //! The effect of a change of each parameter of each shipped module: `fixtures/effects/`.
 
 use crate::golden;
-use crate::modules::{Golden, modules, platform_of};
-use es_cluster::cli::files::DiskFiles;
-use es_cluster::config::{self, Files as _};
+use crate::modules::{Golden, platform_of, shipped_modules};
 use es_cluster::desired::{DesiredFile, DesiredJob, FilePlace, Instance, Platform};
-use es_cluster::diag::Sources;
 use es_cluster::model::OnChange;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
@@ -129,16 +126,12 @@ fn names(part: &str, param: &str) -> bool {
 
 #[test]
 fn each_parameter_has_the_effect_in_the_table() {
-    let known = DiskFiles.list(&modules()).expect("modules");
-    let known: BTreeSet<String> =
-        known.iter().filter_map(|name| name.strip_suffix(".kdl")).map(str::to_owned).collect();
+    let modules = shipped_modules();
+    let known: BTreeSet<String> = modules.iter().map(|module| module.name.to_string()).collect();
     let cases = fs::read_to_string(folder().join("cases.json")).expect("the cases");
     let cases: BTreeMap<String, BTreeMap<String, String>> = serde_json::from_str(&cases).expect("the cases");
     let mut told = String::new();
-    for name in &known {
-        let mut sources = Sources::new();
-        let (module, _) = config::load_module(&DiskFiles, name, &modules(), &mut sources);
-        let loaded = module.expect("a module that loads");
+    for (name, loaded) in known.iter().zip(&modules) {
         let params: BTreeSet<String> = loaded.params.keys().map(ToString::to_string).collect();
         let here = cases.get(name).cloned().unwrap_or_default();
         assert_eq!(params, here.keys().cloned().collect(), "parameters of {name}, and those with a case");

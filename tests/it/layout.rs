@@ -47,9 +47,12 @@ fn every_valid_file_of_ours_is_laid_out_without_a_change_of_meaning() {
         let Ok(text) = fs::read_to_string(&file) else { continue };
         let Ok(once) = canonical("file", &text, SourceId(0)) else { continue };
         laid_out += 1;
-        assert_eq!(canonical("file", &once, SourceId(0)).ok().as_deref(), Some(once.as_str()), "{}", file.display());
-        let name = file.file_name().expect("a name");
-        if let Some(before) = meaning(&file).filter(|_| name == "cluster.kdl" && !text.contains("include")) {
+        let is_stable = once == text || canonical("file", &once, SourceId(0)).is_ok_and(|twice| twice == once);
+        assert!(is_stable, "{}", file.display());
+        if file.ends_with("cluster.kdl")
+            && !text.contains("include")
+            && let Some(before) = meaning(&file)
+        {
             let aside = tempfile::tempdir().expect("a folder");
             // The copy needs the files that `cluster.kdl` names.
             let folder = fs::read_dir(file.parent().expect("a folder")).expect("a folder");

@@ -3,16 +3,16 @@
 
 use es_cluster::cases::made_up_lock;
 use es_cluster::cli::files::DiskFiles;
-use es_cluster::config::{Files, KnownModules};
+use es_cluster::config::{Files, KnownModules, ModuleSearchPath};
 use es_cluster::desired::{DesiredFile, DesiredJob, FilePlace, Instance, Platform, expand};
 use es_cluster::diag::{Diagnostics, Sources};
 use es_cluster::expr;
-use es_cluster::model::{Digest, Secret};
+use es_cluster::model::{Digest, Module, Secret};
 use indexmap::IndexMap;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::path::Path;
-use std::sync::{LazyLock, Mutex};
+use std::sync::{Arc, LazyLock, Mutex};
 
 /// One role of each module. Where a template decides something, the parameters differ from the defaults.
 pub(crate) const CLUSTER: &str = r#"
@@ -92,6 +92,15 @@ pub(crate) fn modules() -> String {
     format!("{}/modules", env!("CARGO_MANIFEST_DIR"))
 }
 
+/// The shipped modules, read once for all tests.
+pub(crate) static SHIPPED: LazyLock<KnownModules> = LazyLock::new(|| KnownModules::read(&DiskFiles, &modules()));
+
+/// The shipped modules by name.
+pub(crate) fn shipped_modules() -> Vec<Arc<Module>> {
+    let (folders, _) = ModuleSearchPath::from(&modules()).modules(&DiskFiles);
+    folders.keys().map(|name| SHIPPED.module(&DiskFiles, name).expect(name).module).collect()
+}
+
 fn shown(found: Diagnostics, sources: &Sources) -> String {
     let mut text = String::new();
     for diag in found.into_reports(sources) {
@@ -114,7 +123,6 @@ pub(crate) fn platform_of(files: &dyn Files, path: &str) -> Platform {
 
 /// The same, or the mistakes as an operator sees them.
 pub(crate) fn expanded(files: &dyn Files, path: &str) -> Result<Platform, String> {
-    static SHIPPED: LazyLock<KnownModules> = LazyLock::new(|| KnownModules::read(&DiskFiles, &modules()));
     expanded_with(&SHIPPED, files, path)
 }
 
@@ -140,10 +148,7 @@ fn a_role_may_have_a_java_of_its_own() {
         std::fs::write(file.path(), format!("{head}\n{versions}\nhosts {{ node1 address=\"10.0.0.1\"; }}\n{roles}\n"))
             .expect("written");
         let path = file.path().to_str().expect("a path");
-        let ran = assert_cmd::Command::cargo_bin("esplan")
-            .expect("esplan")
-            .args(["validate", "-f", path, "--modules", &modules()])
-            .output();
+        let ran = assert_cmd::Command::cargo_bin("esplan").expect("esplan").args(["validate", "-f", path]).output();
         let ran = ran.expect("it runs");
         (ran.status.code(), String::from_utf8_lossy(&ran.stderr).into_owned())
     };

@@ -3,27 +3,40 @@
 mod plan_is_as_expected;
 
 use crate::bad::Texts;
+use es_cluster::cases;
 pub(crate) use es_cluster::cases::empty_hosts as nothing;
+use es_cluster::config::{KnownModules, Loaded};
 use es_cluster::desired::{self, Platform};
-use es_cluster::diag::Sources;
+use es_cluster::diag::Diagnostics;
 use es_cluster::inventory::{Inventory, Observation};
 use es_cluster::lock::{Lock, LockKey, Locked};
 use es_cluster::model::{Bundle, Digest};
-use es_cluster::{cases, config};
 use serde_json::Value;
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex};
 
 pub(crate) fn folder() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/scenarios")
+}
+
+/// Loads `cluster.kdl`. Tests with the same files in `modules/` share the modules that were read.
+fn load(texts: &Texts) -> (Option<Loaded>, Diagnostics) {
+    static KNOWN: Mutex<BTreeMap<Digest, Arc<Mutex<KnownModules>>>> = Mutex::new(BTreeMap::new());
+    let files = texts.0.iter().filter(|(path, _)| path.starts_with("modules/"));
+    let digest = Digest::of_parts(files.flat_map(|(path, bytes)| [path.as_bytes(), bytes]));
+    let none_yet = || Arc::new(Mutex::new(KnownModules::new("modules")));
+    let known = Arc::clone(KNOWN.lock().expect("no test failed here").entry(digest).or_insert_with(none_yet));
+    let (loaded, found, _) = known.lock().expect("no test failed here").load_and_keep(texts, "cluster.kdl");
+    (loaded, found)
 }
 
 /// The platform that a text of `cluster.kdl` declares, with an artifact locked for every version in it.
 pub(crate) fn platform_of(texts: &Texts, cluster: &str) -> Platform {
     let mut texts = texts.clone();
     texts.0.insert("cluster.kdl".to_owned(), cluster.as_bytes().to_vec());
-    let mut sources = Sources::new();
-    let (loaded, mut found) = config::load(&texts, "cluster.kdl", "modules", &mut sources);
+    let (loaded, mut found) = load(&texts);
     let expanded = loaded.and_then(|loaded| {
         let mut lock = Lock::default();
         let versions = loaded.cluster.versions.iter().map(|(module, spec)| (module, &spec.version.value));

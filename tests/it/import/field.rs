@@ -1,12 +1,9 @@
 //! Folders as real users have them, and what each must become.
 
-use crate::modules::{Golden, modules, platform_of};
+use crate::modules::{Golden, SHIPPED, platform_of, shipped_modules};
 use es_cluster::cli::files::DiskFiles;
-use es_cluster::config::{Files as _, KnownModules};
 use es_cluster::desired::{FilePlace, Instance};
 use es_cluster::import::{ConfigFolder, Imported, Validator, import};
-use es_cluster::model::Module;
-use std::sync::{Arc, LazyLock};
 
 /// Archives of all services that can be imported.
 const ARCHIVES: [&str; 10] = [
@@ -21,16 +18,6 @@ const ARCHIVES: [&str; 10] = [
     "heartbeat-6.7.0-linux-x86_64.tar.gz",
     "packetbeat-6.7.0-linux-x86_64.tar.gz",
 ];
-
-/// All modules of the repository, read once.
-static MODULES: LazyLock<KnownModules> = LazyLock::new(|| KnownModules::read(&DiskFiles, &modules()));
-
-/// The same as a list.
-pub(crate) fn known() -> Vec<Arc<Module>> {
-    let names = DiskFiles.list(&modules()).expect("modules");
-    let read = |name: &str| MODULES.module(&DiskFiles, name).expect("a module").module;
-    names.iter().filter_map(|name| name.strip_suffix(".kdl")).map(read).collect()
-}
 
 /// Imports a folder with lists of hosts and files below `conf/`.
 pub(crate) fn imported(lists: &[(&str, &str)], configs: &[(&str, &[u8])]) -> Imported {
@@ -47,7 +34,7 @@ pub(crate) fn imported_with(archives: &[&str], lists: &[(&str, &str)], configs: 
         unread: Vec::new(),
         ..ConfigFolder::default()
     };
-    import(&legacy, &known(), &Validator { modules: &MODULES, files: &DiskFiles, path: "golden.kdl" })
+    import(&legacy, &shipped_modules(), &Validator { modules: &SHIPPED, files: &DiskFiles, path: "golden.kdl" })
 }
 
 /// The instances of an imported file. Fails if `validate` or the plan refuses the file.

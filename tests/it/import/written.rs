@@ -1,7 +1,8 @@
 //! Forty files as people write them (`fixtures/written`) are imported and rendered again. Their settings stay the same,
 //! apart from those that es_cluster declares itself.
 
-use super::field::{imported, instances, known, rendered};
+use super::field::{imported, instances, rendered};
+use crate::modules::shipped_modules;
 use es_cluster::config::{duration, size};
 use es_cluster::model::FileFormat;
 use es_cluster::settings::changes;
@@ -51,7 +52,7 @@ fn the_settings_of_an_imported_file_are_rendered_again() {
     let lists = ["kafka", "zookeeper", "redis", "kibana", "filebeat", "metricbeat", "heartbeat", "packetbeat"];
     let lists: Vec<(&str, &str)> =
         lists.into_iter().chain(["elasticsearch_hot"]).map(|name| (name, "node1\nnode2\nnode3\n")).collect();
-    let modules = known();
+    let modules = shipped_modules();
     let mut wrong = Vec::new();
     // One file of each service at a time, so that each service finds the others.
     for round in 0..services.values().map(Vec::len).max().unwrap_or(0) {

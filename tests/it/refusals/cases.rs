@@ -1,11 +1,12 @@
 //! The cases, and the platform that they change.
 
+use super::table::MODULES;
 use crate::effects::{CLUSTER, hosts_of};
 use es_cluster::desired::Platform;
 use es_cluster::inventory::{HostObservation, InstanceObservation, Inventory, Observation, ProcessObservation};
-use es_cluster::model::{Digest, Version};
+use es_cluster::model::{Digest, Module, Version};
 use es_cluster::plan::{PlanOptions, Target};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
 /// How a case differs from a platform on which everything is as declared.
@@ -38,8 +39,8 @@ pub(super) struct Case {
     pub(super) by: Option<(String, String)>,
     /// The nearest case that is not refused: in words, and as a cluster file.
     pub(super) beside: Option<(String, String)>,
-    /// The cluster file.
-    pub(super) declared: String,
+    /// The cluster file; `None` for the usual one.
+    pub(super) declared: Option<String>,
     /// The cluster file with which the platform was converged, if that was another one.
     pub(super) had: Option<String>,
     /// How the hosts differ from the converged platform.
@@ -57,7 +58,7 @@ impl Case {
             says: Says::No,
             by: None,
             beside: None,
-            declared: ClusterText::default().text(),
+            declared: None,
             had: None,
             change: Box::new(|_, _| {}),
             options: Box::new(|_| PlanOptions::default()),
@@ -65,7 +66,12 @@ impl Case {
     }
 
     pub(super) fn declaring(self, platform: &ClusterText) -> Self {
-        Self { declared: platform.text(), ..self }
+        Self { declared: Some(platform.text()), ..self }
+    }
+
+    /// Declares this platform, unless the case has one of its own.
+    pub(super) fn or_declaring(self, platform: &ClusterText) -> Self {
+        if self.declared.is_some() { self } else { self.declaring(platform) }
     }
 
     pub(super) fn having(self, platform: &ClusterText) -> Self {
@@ -104,8 +110,8 @@ pub(super) fn usual(module: &str) -> String {
     versions.get(module).unwrap_or_else(|| panic!("no version of {module}")).trim_matches('"').to_owned()
 }
 
-/// A cluster file with every module on three hosts, and what differs from that. As soon as something differs, modules that
-/// it does not name are on a single host, which is much quicker to render.
+/// A cluster file. The modules that it names are on three hosts. The services that they use are on one, and so is a
+/// bystander.
 #[derive(Default, Clone)]
 pub(super) struct ClusterText {
     /// Versions by module, with the text behind them.
@@ -119,6 +125,11 @@ pub(super) struct ClusterText {
 }
 
 impl ClusterText {
+    /// The modules with their usual versions and parameters.
+    pub(super) fn of(modules: &[&str]) -> Self {
+        modules.iter().fold(Self::default(), |text, module| text.role(module, ""))
+    }
+
     pub(super) fn version(mut self, module: &str, version: &str) -> Self {
         self.versions.insert(module.to_owned(), format!("\"{version}\""));
         self
@@ -134,17 +145,31 @@ impl ClusterText {
         self
     }
 
+    fn modules(&self) -> BTreeSet<&str> {
+        let named = self.versions.keys().chain(self.roles.keys()).chain(self.hosts.keys());
+        let mut waiting: Vec<&str> = named.map(String::as_str).chain(["redis"]).collect();
+        let mut modules = BTreeSet::new();
+        while let Some(name) = waiting.pop() {
+            if modules.insert(name) {
+                waiting.extend(used_by(name));
+            }
+        }
+        modules
+    }
+
     pub(super) fn text(&self) -> String {
         let (head, mut said, rest): (_, BTreeMap<&str, &str>, _) = parts();
-        let is_usual = self.versions.is_empty() && self.roles.is_empty() && self.hosts.is_empty();
         let mut text = format!("{head}versions {{");
         said.extend(self.versions.iter().map(|(module, version)| (module.as_str(), version.as_str())));
         for (module, version) in said {
             _ = writeln!(text, "    {module} {version}");
         }
         _ = writeln!(text, "}}{rest}");
-        for module in super::table::modules().iter().filter(|one| one.process.is_some() || !one.jobs.is_empty()) {
-            let name = module.name.as_str();
+        for name in self.modules() {
+            let module = module_named(name);
+            if module.process.is_none() && module.jobs.is_empty() {
+                continue;
+            }
             let (own_ports, hosts) = beside_others(name);
             let given = self.roles.get(name).map_or("", String::as_str);
             let own_ports = own_ports.iter().filter(|port| !given.contains(port.split(' ').next().unwrap_or_default()));
@@ -160,13 +185,26 @@ impl ClusterText {
             let is_named = self.versions.contains_key(name) || self.roles.contains_key(name);
             let hosts = match self.hosts.get(name) {
                 Some(given) => given,
-                None if is_usual || is_named => hosts,
+                None if is_named => hosts,
                 None => "node1",
             };
             _ = writeln!(text, "    {name} on=\"{hosts}\"{params}");
         }
         text.push_str("}\n");
         self.instead.iter().fold(text, |text, (old, new)| text.replace(old, new))
+    }
+}
+
+fn module_named(name: &str) -> &'static Module {
+    MODULES.iter().find(|module| module.name.as_str() == name).unwrap_or_else(|| panic!("no module {name}"))
+}
+
+/// The modules of the services that a module is a client of.
+fn used_by(module: &str) -> Vec<&'static str> {
+    match module {
+        // It finds its upstream in `services`.
+        "nginx" => vec!["kibana"],
+        _ => module_named(module).uses.iter().filter_map(|used| Some(used.modules.first()?.as_str())).collect(),
     }
 }
 
@@ -219,8 +257,7 @@ pub(super) fn leave(platform: &mut Platform, inventory: &mut Inventory, ids: &[&
         platform.services.get_mut(&one.service).expect("its service").instances.retain(|other| *other != id);
         of(inventory, id.role.as_str(), id.host.as_str()).about = Some(one.about());
     }
-    let modules = super::table::modules();
-    let find = |name: &_| modules.iter().find(|module| module.name.value == *name).cloned();
+    let find = |name: &_| MODULES.iter().find(|module| module.name.value == *name).cloned();
     *platform = platform.clone().with_observed(inventory, &find);
 }
 

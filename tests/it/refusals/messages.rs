@@ -49,8 +49,9 @@ fn waiving(name: &str, options: PlanOptions) -> PlanOptions {
 
 /// The messages about a rule, without a waiver and with one.
 pub(super) fn told(case: &Case, meanings: &mut Meanings, broken: &mut Vec<String>) -> String {
-    let mut platform = meanings.of(&case.declared);
-    let had = meanings.of(case.had.as_ref().unwrap_or(&case.declared));
+    let declared = case.declared.as_ref().expect("a cluster file");
+    let mut platform = meanings.of(declared);
+    let had = meanings.of(case.had.as_ref().unwrap_or(declared));
     let mut inventory = converged(&had);
     for one in had.declared.values() {
         of(&mut inventory, one.id.role.as_str(), one.id.host.as_str()).about = Some(one.about());

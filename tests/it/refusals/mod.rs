@@ -16,14 +16,13 @@ use crate::golden;
 use crate::platform::drive::{How, apply_plan, observe, paused, plan_of};
 use cases::{Case, Says};
 use es_cluster::history::{Journal, JournalText};
-use es_cluster::model::Module;
 use es_cluster::plan::Refusal;
 use messages::{Meanings, WHY, told};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use table::{Found, MODULES};
 
 /// Waivers in one run. A reader of journals keeps the first 50, and the run may have some of its own.
 const WAIVERS: usize = 40;
@@ -32,17 +31,17 @@ pub(crate) fn folder() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/refusals")
 }
 
-/// Every rule of these modules and of the planner; `None` for a rule without a case.
-fn rules(modules: &[Arc<Module>]) -> Vec<(String, Option<Case>)> {
-    let mut rules = table::rules(modules);
-    rules.extend(planner_rules::cases().into_iter().map(|case| (case.rule.clone(), Some(case))));
-    rules
+/// Every rule of the modules and of the planner; `None` for a rule without a case.
+fn rules() -> Found {
+    let usual = planner_rules::usual();
+    let of_planner =
+        planner_rules::cases().into_iter().map(|case| (case.rule.clone(), Some(case.or_declaring(&usual))));
+    MODULES.iter().flat_map(table::rules).chain(of_planner).collect()
 }
 
 #[test]
 fn every_rule_refuses_with_its_name_and_a_way_out_and_can_be_waived() {
-    let modules = table::modules();
-    let rules = rules(&modules);
+    let rules = rules();
     let without: Vec<&String> = rules.iter().filter(|(_, case)| case.is_none()).map(|(rule, _)| rule).collect();
     assert!(
         without.is_empty(),
@@ -56,7 +55,7 @@ fn every_rule_refuses_with_its_name_and_a_way_out_and_can_be_waived() {
     let mut texts: BTreeMap<String, String> = BTreeMap::new();
     for case in rules.iter().filter_map(|(_, case)| case.as_ref()) {
         let told = steady(&told(case, &mut meanings, &mut broken));
-        let of = modules.iter().map(|module| module.name.as_str());
+        let of = MODULES.iter().map(|module| module.name.as_str());
         let of = of.into_iter().find(|name| case.rule.split(['.', ' ']).next() == Some(name)).unwrap_or("planner");
         let text = texts.entry(format!("{of}.txt")).or_default();
         _ = write!(text, "{}\n  {}", case.rule, told.replace('\n', "\n  ").trim_end_matches(' '));
@@ -89,7 +88,7 @@ fn compare(texts: &BTreeMap<String, String>) {
     }
 }
 
-/// The text without what depends on other modules: line numbers, and the memory of everything together.
+/// The text without line numbers, which depend on other modules.
 fn steady(text: &str) -> String {
     let mut steady = String::new();
     for (number, part) in text.split("golden.kdl:").enumerate() {
@@ -97,10 +96,7 @@ fn steady(text: &str) -> String {
         let place = if number > 0 { "golden.kdl:…" } else { "" };
         _ = write!(steady, "{place}{}", if number > 0 { rest } else { part });
     }
-    match (steady.split_once(" would need "), steady.find('\n')) {
-        (Some((before, _)), Some(end)) => format!("{before} would need … MiB of memory{}", &steady[end..]),
-        _ => steady,
-    }
+    steady
 }
 
 /// Every host that a run has changed records each waiver of the run, and `esplan history` shows it. The test above checks
@@ -108,7 +104,7 @@ fn steady(text: &str) -> String {
 #[test]
 fn every_waiver_is_in_the_journal() {
     let waivable = |case: &Case| case.says != Says::Wish;
-    let cases = rules(&table::modules()).into_iter().filter_map(|(_, case)| case.filter(waivable));
+    let cases = rules().into_iter().filter_map(|(_, case)| case.filter(waivable));
     let names: BTreeSet<String> =
         cases.map(|case| case.name).chain(Refusal::ALL.iter().map(|&name| name.to_owned())).collect();
     let names: Vec<String> = names.into_iter().collect();

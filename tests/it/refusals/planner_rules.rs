@@ -12,6 +12,11 @@ use es_cluster::model::{Contents, InstanceId, ModuleName, Processor, Version};
 use es_cluster::plan::{PlanOptions, Refusal, Request};
 use std::sync::Arc;
 
+/// The platform of these cases.
+pub(super) fn usual() -> ClusterText {
+    ClusterText::of(&["redis", "kafka", "zookeeper"])
+}
+
 fn again(asked: Request, target: &'static str) -> impl Fn(&Platform) -> PlanOptions {
     move |platform| PlanOptions { request: Some(asked), ..only(target, platform) }
 }
@@ -19,15 +24,15 @@ fn again(asked: Request, target: &'static str) -> impl Fn(&Platform) -> PlanOpti
 /// A case with a hand-started process, and a reason against taking it over.
 fn adopted(rule: &str, name: &'static str, adoption: Adoption) -> Case {
     Case::new(rule, name)
-        .declaring(&ClusterText::default().role("redis", "adopt data=\"/srv/redis\";"))
+        .declaring(&usual().role("redis", "adopt data=\"/srv/redis\";"))
         .when(move |_, inventory| of(inventory, "redis", "node1").adoption = Some(adoption.clone()))
 }
 
 /// A case with a data folder on a disk of its own, about which the host reports this.
 fn on_disk(rule: &str, name: &'static str, disk: DiskFacts, copied: bool) -> Case {
     const FOLDER: &str = "/data1/redis";
-    let declared = ClusterText::default().role("redis", &format!("data \"{FOLDER}\";"));
-    Case::new(rule, name).having(&ClusterText::default()).declaring(&declared).when(move |_, inventory| {
+    let declared = usual().role("redis", &format!("data \"{FOLDER}\";"));
+    Case::new(rule, name).having(&usual()).declaring(&declared).when(move |_, inventory| {
         let facts = &mut at(inventory, "node1").facts;
         facts.disks.insert(FOLDER.to_owned(), disk.clone());
         if copied {
@@ -61,7 +66,7 @@ pub(super) fn cases() -> Vec<Case> {
     let adoption = || Adoption { keeps: Some(true), ..Adoption::default() };
     let systemd = ClusterText {
         instead: vec![("supervisor \"supervisord\"".to_owned(), "supervisor \"systemd\"".to_owned())],
-        ..ClusterText::default()
+        ..usual()
     };
     vec![
         Case::new("a host that can't be observed", Refusal::UNOBSERVED).when(|_, inventory: &mut Inventory| {
@@ -97,7 +102,7 @@ pub(super) fn cases() -> Vec<Case> {
             restart_pending(inventory, "zookeeper", "node1");
         }),
         Case::new("a phase that can't be rendered", Refusal::PHASES)
-            .having(&ClusterText::default().version("kafka", "1.1.0"))
+            .having(&usual().version("kafka", "1.1.0"))
             .when(|platform, _| platform.phase_renderer = None),
         Case::new("a second instance while the only allowed one still runs", Refusal::SINGLETON).when(
             |platform, inventory| {
@@ -115,7 +120,7 @@ pub(super) fn cases() -> Vec<Case> {
             restart_pending(inventory, "redis", "node1");
         }),
         Case::new("a restart of an instance that differs", Refusal::DIFFERS)
-            .having(&ClusterText::default().role("redis", "databases 3;"))
+            .having(&usual().role("redis", "databases 3;"))
             .asking(again(Request::Restart { since: 0 }, "redis")),
         Case::new("a reload of a service without reloads", Refusal::NO_RELOAD).asking(again(Request::Reload, "kafka")),
         Case::new("a rollback without an earlier generation", Refusal::NO_WAY_BACK)
@@ -142,7 +147,7 @@ pub(super) fn cases() -> Vec<Case> {
             leave(platform, inventory, &["zookeeper@node1", "zookeeper@node2"]);
         }),
         Case::new("a removal during an upgrade", Refusal::LEAVES_UPGRADE)
-            .having(&ClusterText::default().version("redis", "6.0.0"))
+            .having(&usual().version("redis", "6.0.0"))
             .when(|platform, inventory| leave(platform, inventory, &["redis@node3"])),
         Case::new("a purge of a role without data", Refusal::PURGE).asking(|_| PlanOptions {
             purge: [InstanceId::try_from("redys@node1".to_owned()).expect("an id")].into(),

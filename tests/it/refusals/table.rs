@@ -3,11 +3,8 @@
 use super::cases::{Case, ClusterText, Says, at, leave, of, only, restart_pending, taking_over, without};
 use super::ports::ports;
 use super::versions::{compat, plugins, requirement, versions};
-use crate::modules::modules as modules_folder;
-use es_cluster::cli::files::DiskFiles;
-use es_cluster::config::{self, Files as _};
+use crate::modules::shipped_modules;
 use es_cluster::desired::FilePlace;
-use es_cluster::diag::Sources;
 use es_cluster::expr;
 use es_cluster::inventory::{HostFacts, Verdict};
 use es_cluster::model::{Module, Per, RequirementKind, SafetyRule, Strategy, Version};
@@ -15,42 +12,31 @@ use es_cluster::plan::Refusal;
 use serde_json::json;
 use std::sync::{Arc, LazyLock};
 
-pub(super) static MODULES: LazyLock<Vec<Arc<Module>>> = LazyLock::new(|| {
-    let names = DiskFiles.list(&modules_folder()).expect("modules");
-    let mut names: Vec<&str> = names.iter().filter_map(|name| name.strip_suffix(".kdl")).collect();
-    names.sort_unstable();
-    let load = |name: &&str| config::load_module(&DiskFiles, name, &modules_folder(), &mut Sources::new()).0;
-    names.iter().map(|name| load(name).expect(name)).collect()
-});
+/// The shipped modules by name.
+pub(super) static MODULES: LazyLock<Vec<Arc<Module>>> = LazyLock::new(shipped_modules);
 
 /// The supervisor that es_cluster installs: it is on every host, and is no role.
 const SUPERVISOR: &str = "supervisord";
 
-/// The shipped modules by name.
-pub(super) fn modules() -> Vec<Arc<Module>> {
-    MODULES.clone()
-}
-
-/// Every rule; `None` for one without a case.
-pub(super) fn rules(modules: &[Arc<Module>]) -> Vec<(String, Option<Case>)> {
+/// Every rule of a module; `None` for one without a case.
+pub(super) fn rules(module: &Arc<Module>) -> Found {
     let mut found = Vec::new();
-    for module in modules {
-        for need in &module.requires {
-            requirement(module, need, &mut found);
-        }
-        compat(module, &mut found);
-        keys(module, &mut found);
-        plugins(module, &mut found);
-        if module.process.is_some() && !matches!(module.name.as_str(), SUPERVISOR | "systemd") {
-            running(module, &mut found);
-        } else {
-            unjudged(module, &mut found);
-        }
-        if module.name.as_str() == SUPERVISOR {
-            needs(module, &mut found);
-        }
+    for need in &module.requires {
+        requirement(module, need, &mut found);
     }
-    found
+    compat(module, &mut found);
+    keys(module, &mut found);
+    plugins(module, &mut found);
+    if module.process.is_some() && !matches!(module.name.as_str(), SUPERVISOR | "systemd") {
+        running(module, &mut found);
+    } else {
+        unjudged(module, &mut found);
+    }
+    if module.name.as_str() == SUPERVISOR {
+        needs(module, &mut found);
+    }
+    let usual = ClusterText::of(&[module.name.as_str()]);
+    found.into_iter().map(|(rule, case)| (rule, case.map(|case| case.or_declaring(&usual)))).collect()
 }
 
 pub(super) type Found = Vec<(String, Option<Case>)>;
@@ -143,8 +129,7 @@ fn running(module: &Arc<Module>, found: &mut Found) {
     if module.quorum.is_some() {
         // Brokers vote only where they are controllers, too.
         let params = if name == "kafka" { "version \"4.4.0\"" } else { "" };
-        let voting =
-            || if params.is_empty() { ClusterText::default() } else { ClusterText::default().role(&name, params) };
+        let voting = || ClusterText::default().role(&name, params);
         let (role, starts) = (name.clone(), format!("{name}: 2 of 3 voters are up"));
         let case = Case::new(format!("{name} quorum"), Refusal::QUORUM)
             .declaring(&voting())
@@ -165,7 +150,8 @@ fn running(module: &Arc<Module>, found: &mut Found) {
             let here = platform.declared.values().filter(|one| one.id.host.as_str() == "node1");
             let (own, others): (Vec<_>, Vec<_>) = here.partition(|one| one.id.role.as_str() == role);
             assert!(own.iter().any(|one| one.memory > 0), "{role} takes memory");
-            at(inventory, "node1").memory = others.iter().map(|one| one.memory).sum();
+            // 0 would mean that the host's memory is not known.
+            at(inventory, "node1").memory = others.iter().map(|one| one.memory).sum::<u64>().max(1);
         });
         add(found, case);
     }
@@ -241,7 +227,7 @@ fn upgrades(module: &Arc<Module>, found: &mut Found) {
         let before = Version::parse_named(from).expect("a version");
         if before.is_of_earlier_software() {
             let (had, declared) = taking_over(&name, &before, to);
-            add(found, Case { had: Some(had), declared, ..Case::new(&called, &called) });
+            add(found, Case { had: Some(had), declared: Some(declared), ..Case::new(&called, &called) });
             continue;
         }
         let platform = |version: &str, key: &str| {

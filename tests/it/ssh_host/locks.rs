@@ -17,11 +17,16 @@ fn claim(who: &str) -> Claim {
     Claim { who: who.to_owned(), why: "esapply".to_owned(), since: "2026-01-01T00:00:00Z".to_owned(), job: None }
 }
 
-async fn until(what: &str, mut look: impl AsyncFnMut() -> bool) {
+/// The pause between two looks at a state that passes quickly.
+const MOMENT: Duration = Duration::from_millis(1);
+/// The pause between two attempts to take a lock. Each starts several processes, and a silent holder keeps it for long.
+const BETWEEN_ATTEMPTS: Duration = Duration::from_millis(500);
+
+async fn until(what: &str, pause: Duration, mut look: impl AsyncFnMut() -> bool) {
     let end = Instant::now() + HANG;
     while !look().await {
         assert!(Instant::now() < end, "{what} did not come");
-        tokio::time::sleep(Duration::from_millis(1)).await;
+        tokio::time::sleep(pause).await;
     }
 }
 
@@ -35,15 +40,15 @@ async fn a_lock_is_taken_again_after_a_cut_unless_another_run_had_it() {
     assert_eq!(error.kind, FailureKind::Locked);
     assert!(error.message.contains("one@a pid 1 (esapply) since 2026"), "{error}");
     server.cut();
-    until("the cut", async || !guard.is_held()).await;
+    until("the cut", MOMENT, async || !guard.is_held()).await;
     assert!(guard.settled().await && guard.is_held());
     assert_eq!(two.lock(&prefix, &claim("two@b pid 2")).await.err().unwrap().kind, FailureKind::Locked);
     // Another controller has had the lock in between.
     std::fs::write(format!("{prefix}/run/lock.last"), "{\"who\":\"two\"}\n").unwrap();
     server.cut();
-    until("the loss", async || !guard.is_held()).await;
+    until("the loss", MOMENT, async || !guard.is_held()).await;
     assert!(!guard.settled().await);
-    until("the free lock", async || two.lock(&prefix, &claim("two@b pid 2")).await.is_ok()).await;
+    until("the free lock", BETWEEN_ATTEMPTS, async || two.lock(&prefix, &claim("two@b pid 2")).await.is_ok()).await;
 }
 
 /// A controller dies without a message: its end of the connection is gone, or sends nothing more.
@@ -61,7 +66,7 @@ async fn a_dead_controller_frees_its_lock() {
             drop(guard);
         }
         // The second controller has a connection of its own, which a frozen server process does not delay.
-        until("the free lock", async || two.lock(&prefix, &claim("two@b pid 2")).await.is_ok()).await;
+        until("the free lock", BETWEEN_ATTEMPTS, async || two.lock(&prefix, &claim("two@b pid 2")).await.is_ok()).await;
         thaw(&stopped);
     }
 }

@@ -7,6 +7,15 @@ use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
 use std::path::Path;
 use std::time::{Duration, Instant};
 
+/// Bytes in which no part can take the place of another: every 250 of them begin with their number.
+fn numbered_bytes(len: usize) -> Vec<u8> {
+    let mut bytes = vec![b'.'; len];
+    for (number, part) in (0_u32..).zip(bytes.chunks_exact_mut(250)) {
+        part[..4].copy_from_slice(&number.to_le_bytes());
+    }
+    bytes
+}
+
 fn put(path: &Path, bytes: &[u8]) -> FileUpload {
     let from = ByteSource::Given(bytes.to_vec());
     FileUpload { from, path: path.display().to_string(), mode: 0o640, sha256: Digest::of(bytes) }
@@ -51,7 +60,7 @@ async fn an_existing_file_is_verified_and_not_sent_again() {
     let ssh = server.ssh();
     let path = server.home().join("file");
     let aside = server.home().join(".tmp-file");
-    let bytes: Vec<u8> = (0..2_000_000_u32).flat_map(u32::to_le_bytes).collect();
+    let bytes = numbered_bytes(8_000_000);
     // A correct beginning is kept: its file stays the same.
     std::fs::write(&aside, &bytes[..5_000_001]).unwrap();
     let before = inode(&aside);
@@ -93,7 +102,7 @@ async fn a_transfer_that_is_cut_off_goes_on_where_it_stopped() {
     let ssh = std::sync::Arc::new(server.ssh());
     let path = server.home().join("file");
     let aside = server.home().join(".tmp-file");
-    let bytes: Vec<u8> = (0..16_000_000_u32).flat_map(u32::to_le_bytes).collect();
+    let bytes = numbered_bytes(64_000_000);
     let put = put(&path, &bytes);
     let running = tokio::spawn({
         let ssh = std::sync::Arc::clone(&ssh);
@@ -111,7 +120,7 @@ async fn a_transfer_that_is_cut_off_goes_on_where_it_stopped() {
 async fn another_run_goes_on_where_the_last_one_stopped() {
     let server = Server::start();
     let (path, aside) = (server.home().join("file"), server.home().join(".tmp-file"));
-    let bytes: Vec<u8> = (0..16_000_000_u32).flat_map(u32::to_le_bytes).collect();
+    let bytes = numbered_bytes(64_000_000);
     let running = tokio::spawn({
         let (first, put) = (server.ssh(), put(&path, &bytes));
         async move { first.put(&put).await }

@@ -31,6 +31,7 @@ impl Run<'_> {
         let hooks = match when {
             HookTime::BeforeStop => &rolling.before_stop,
             HookTime::AfterReady => &rolling.after_ready,
+            HookTime::AfterHealthy => &rolling.after_healthy,
         };
         for (index, hook) in hooks.iter().enumerate() {
             match hook {
@@ -256,6 +257,7 @@ impl Run<'_> {
         let list = match when {
             HookTime::BeforeStop => "before-stop",
             HookTime::AfterReady => "after-ready",
+            HookTime::AfterHealthy => "after-healthy",
         };
         let mut attempt = 1;
         loop {

@@ -1,6 +1,7 @@
 //! The executor: applies a finished plan to the hosts. It decides only what the plan leaves open by type (which
 //! instance of a batch is next), and reaches hosts and services only through [`crate::host::Connections`].
 
+mod after_stop;
 mod cancel;
 mod collect_report;
 mod compared_version;

@@ -21,8 +21,7 @@ use tokio::time::{Instant, sleep};
 /// How often the rest is read.
 const EVERY: Duration = Duration::from_secs(1);
 
-/// How often the service is told again to move the data, since new data may have come; and how long the rest must be
-/// unchanged before the module is asked for the reason.
+/// How long the rest must be unchanged before the module is asked for the reason.
 const AGAIN: Duration = Duration::from_mins(1);
 
 /// How often a request to tidy up is tried. Each try may start a slow tool.
@@ -42,7 +41,7 @@ impl Run<'_> {
         }
         self.may_drain(&drain, instance).await?;
         self.await_drained(step, &drain, instance, within).await?;
-        for moved in &drain.finish {
+        for moved in instance.drain_settings(&drain.finish) {
             self.finish_drain(step, moved, instance).await?;
         }
         let host = self.desired_host(&instance.id.host)?;
@@ -61,7 +60,8 @@ impl Run<'_> {
         let subject = EventSubject::Instance(instance.id.clone());
         let wait = Wait::new(&step.id, subject, "drained", within);
         let began = Instant::now();
-        let mut moved_at: Option<Instant> = None;
+        // Each is written again and again: new data may have come, or the service moves it in batches.
+        let mut due: Vec<_> = instance.drain_settings(&drain.sets).into_iter().map(|moved| (moved, began)).collect();
         let (mut last_rest, mut changed_at) = (None, began);
         let mut was_empty = false;
         let mut why = String::new();
@@ -72,10 +72,9 @@ impl Run<'_> {
                 Ok(rest) if rest.is_empty() && was_empty => return Ok(()),
                 Ok(rest) => {
                     was_empty = rest.is_empty();
-                    if !was_empty && moved_at.is_none_or(|at| at.elapsed() >= AGAIN) {
-                        let moved = self.move_away(step, drain, instance).await;
+                    if !was_empty && due.iter().any(|(_, at)| *at <= Instant::now()) {
+                        let moved = self.move_away(step, &mut due, instance).await;
                         why = moved.err().map(|trouble| trouble.why).unwrap_or_default();
-                        moved_at = Some(Instant::now());
                     }
                     if last_rest.as_ref() != Some(rest) {
                         (last_rest, changed_at) = (Some(rest.clone()), Instant::now());
@@ -116,12 +115,22 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Tells the service to move the data away.
-    async fn move_away(&self, step: &Step, drain: &Drain, instance: &Arc<Instance>) -> Result<(), StepError> {
-        for moved in &drain.sets {
-            self.set_moved(step, moved, instance).await?;
+    /// Writes those settings that move the data away whose time has come, and notes their next time. After a failure the
+    /// later ones wait for theirs, too.
+    async fn move_away(
+        &self,
+        step: &Step,
+        due: &mut [(&DrainSetting, Instant)],
+        instance: &Arc<Instance>,
+    ) -> Result<(), StepError> {
+        let (now, mut result) = (Instant::now(), Ok(()));
+        for (moved, at) in due.iter_mut().filter(|(_, at)| *at <= now) {
+            if result.is_ok() {
+                result = self.set_moved(step, moved, instance).await;
+            }
+            *at = Instant::now() + moved.every;
         }
-        Ok(())
+        result
     }
 
     /// Computes a new value of a setting from its value now, and writes it.

@@ -124,7 +124,13 @@ impl InstanceRoll<'_> {
             Action::Withdraw => run.operate(&Op::Withdraw { host, instance }).await,
             Action::PutBack => {
                 run.undrain(self.step, &instance).await?;
-                run.put_back_all(self.step, &instance).await
+                run.put_back_all(self.step, &instance).await?;
+                let is_removed = self.has(|action| matches!(action, Action::Withdraw));
+                if is_removed && self.roll.members.iter().next().is_some() {
+                    run.after_stop(&instance).await
+                } else {
+                    Ok(())
+                }
             }
             Action::Hold { what, from, to } => self.hold(*what, *from, *to).await,
             Action::Release => run.operate(&Op::Hold { host, instance, held: None }).await,
@@ -148,7 +154,11 @@ impl InstanceRoll<'_> {
             Action::Reload => run.operate(&Op::Reload { host, instance }).await,
             Action::AwaitReady { within } => self.await_ready(*within).await,
             Action::AfterReady => self.hooks(HookTime::AfterReady).await,
-            Action::AwaitHealthy { within } => self.await_healthy(*within).await,
+            Action::AwaitHealthy { within } => {
+                self.await_healthy(*within).await?;
+                let has_started = self.has(|action| matches!(action, Action::Start { .. }));
+                if has_started { self.hooks(HookTime::AfterHealthy).await } else { Ok(()) }
+            }
             Action::Soak { for_ } => self.soak(*for_).await,
         }
     }

@@ -129,7 +129,7 @@ impl CaseProbes<'_> {
         let (id, service) = (&self.instance.id, &self.instance.service);
         let drain = self.instance.module.drain.as_ref().ok_or("the module has no `drain`")?;
         let mut requests = Vec::new();
-        for moved in &drain.sets {
+        for moved in self.instance.drain_settings(&drain.sets) {
             let value = self.prober.read_setting(service, &moved.setting).await;
             self.record()?;
             let Some(to) = self.instance.drained_value(moved, &value?).map_err(|error| error.to_string())? else {

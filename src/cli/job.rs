@@ -5,13 +5,14 @@ use super::claim::{claim, run_name};
 use super::error::CliError;
 use super::exit::Exit;
 use super::flags::{CommonFlags, duration};
+use super::job_choice::find;
+use super::job_rounds::JobRounds;
 use super::signals::cancel_on_signals;
 use super::terminal::Terminal;
 use super::world::LiveConnections;
 use super::{load, observe, planning};
 use crate::apply::{Cancel, JOB_WITHIN};
 use crate::desired::{DesiredHost, DesiredJob, Platform};
-use crate::diag::nearest;
 use crate::history::JournalRecord;
 use crate::host::{Claim, Connections as _, FailureKind, Host, HostError, JobEnd, LockGuard, Op, Question};
 use crate::inventory::{HostObservation, Inventory, SoftwareObservation, printable, visible};
@@ -55,8 +56,8 @@ pub struct JobFlags {
 /// Finds the job, asks for confirmation, and runs it.
 pub(crate) async fn run(common: &CommonFlags, flags: &JobFlags, terminal: &Terminal) -> Result<Exit, CliError> {
     let (platform, _) = load::declared(common, None).await?;
-    let job = find(&platform, flags)?;
-    if flags.dry_run && job.dry_run.is_empty() {
+    let (job, substitutes) = find(&platform, &flags.name, flags.on.as_deref())?;
+    if flags.dry_run && job.dry_run.is_empty() && job.repeats.is_none() {
         return Err(CliError::new(format!("{job} can't show what it would do: its module has no `dry-run` for it")));
     }
     if !flags.dry_run && !flags.yes {
@@ -65,8 +66,16 @@ pub(crate) async fn run(common: &CommonFlags, flags: &JobFlags, terminal: &Termi
     let connections = planning::connect(common, &platform)?;
     let cancel = Cancel::new();
     let listener = tokio::spawn(cancel_on_signals(cancel.clone()));
-    let job_run = JobRun { platform: &platform, connections: &connections, job, flags, cancel };
-    let result = job_run.run(terminal).await;
+    let mut job_run = JobRun { platform: &platform, connections: &connections, job, flags, cancel };
+    let mut result = job_run.run(terminal).await;
+    for substitute in substitutes {
+        if result.as_ref().is_err_and(|error| error.exit() == Exit::Unobserved) {
+            terminal
+                .complain(&format!("{} can't be reached; the job runs from {}\n", job_run.job.host, substitute.host));
+            job_run.job = substitute;
+            result = job_run.run(terminal).await;
+        }
+    }
     listener.abort();
     result
 }
@@ -80,38 +89,6 @@ fn confirm(job: &DesiredJob, terminal: &Terminal) -> Result<(), CliError> {
             "no terminal to confirm on; nothing was run",
             "pass --yes to run it without confirmation, or --dry-run to see what it would do",
         )),
-    }
-}
-
-/// The job that the flags name.
-fn find<'a>(platform: &'a Platform, flags: &JobFlags) -> Result<&'a DesiredJob, CliError> {
-    let (role, name) = flags.name.split_once('/').map_or((None, &*flags.name), |(role, name)| (Some(role), name));
-    let matches = |job: &&DesiredJob| job.name.as_str() == name && role.is_none_or(|role| job.role.as_str() == role);
-    let candidates: Vec<&DesiredJob> = platform.jobs.iter().filter(matches).collect();
-    let Some(first) = candidates.first() else { return Err(unknown_job(platform, &flags.name)) };
-    let roles: BTreeSet<&str> = candidates.iter().map(|job| job.role.as_str()).collect();
-    if roles.len() > 1 {
-        let choices: Vec<String> = roles.iter().map(|role| format!("{role}/{name}")).collect();
-        let message = format!("several roles have a job `{name}`");
-        return Err(CliError::with_help(message, format!("name one of {}", choices.join(", "))));
-    }
-    let Some(host) = &flags.on else { return Ok(first) };
-    candidates.iter().find(|job| job.host.as_str() == host).copied().ok_or_else(|| {
-        let hosts: Vec<&str> = candidates.iter().map(|job| job.host.as_str()).collect();
-        let message = format!("--on: the role {} is not on `{host}`", first.role);
-        CliError::with_help(message, format!("name one of its hosts: {}", hosts.join(", ")))
-    })
-}
-
-fn unknown_job(platform: &Platform, wanted: &str) -> CliError {
-    let full_names: BTreeSet<String> = platform.jobs.iter().map(|job| format!("{}/{}", job.role, job.name)).collect();
-    let short_names: BTreeSet<&str> = platform.jobs.iter().map(|job| job.name.as_str()).collect();
-    let message = format!("no role of the file has a job `{wanted}`");
-    let full_names: Vec<&str> = full_names.iter().map(String::as_str).collect();
-    match nearest(wanted, full_names.iter().copied().chain(short_names)) {
-        Some(nearest) => CliError::with_help(message, format!("did you mean `{nearest}`?")),
-        None if full_names.is_empty() => CliError::new(format!("{message}: its modules have no jobs")),
-        None => CliError::with_help(message, format!("name one of {}", full_names.join(", "))),
     }
 }
 
@@ -192,11 +169,14 @@ impl JobRun<'_> {
         let begin =
             JournalRecord::Begin { at: 0, step: step.clone(), subject: subject.clone(), action: action.clone() };
         journal.record(begin).await?;
-        let ended = tokio::select! {
-            ended = journal.machine.job(&journal.host, self.job, self.flags.dry_run) => Some(ended),
-            () = self.cancel.requested() => None,
+        let JobOutcome { exit, end, failure } = tokio::select! {
+            outcome = self.work(journal, still_locked, terminal) => outcome,
+            () = self.cancel.requested() => {
+                let what = if self.job.repeats.is_some() { "; what it has begun goes on" } else { " and ended" };
+                let failure = Some(format!("{} was interrupted{what}", self.job));
+                JobOutcome { exit: Exit::Interrupted, end: "interrupted", failure }
+            }
         };
-        let JobOutcome { exit, end, failure } = self.outcome(ended, still_locked(), terminal);
         let failed = failure.map(|why| printable(&why, MESSAGE));
         let took = u64::try_from(began.elapsed().as_millis()).unwrap_or(u64::MAX);
         journal.record(JournalRecord::End { at: took, step, subject, action, took, failed: failed.clone() }).await?;
@@ -206,6 +186,20 @@ impl JobRun<'_> {
         match failed {
             None => Ok(exit),
             Some(why) => Err(CliError::new(why).exiting(exit)),
+        }
+    }
+
+    /// Runs the command on the host, or the rounds from here.
+    async fn work(&self, journal: &JobJournal, still_locked: impl Fn() -> bool, terminal: &Terminal) -> JobOutcome {
+        let Some((service, setting)) = &self.job.repeats else {
+            let ended = journal.machine.job(&journal.host, self.job, self.flags.dry_run).await;
+            return self.outcome(ended, still_locked(), terminal);
+        };
+        let services = self.connections.services();
+        let rounds = JobRounds { services: &*services, service, setting, terminal };
+        match if self.flags.dry_run { rounds.show().await } else { rounds.run(self.job.within, still_locked).await } {
+            Ok(()) => JobOutcome { exit: Exit::Done, end: "done", failure: None },
+            Err(why) => JobOutcome { exit: Exit::Error, end: "failed", failure: Some(format!("{}: {why}", self.job)) },
         }
     }
 
@@ -344,19 +338,15 @@ impl JobRun<'_> {
         Some(if answer.is_empty() { "it gives no reason".to_owned() } else { answer })
     }
 
-    /// Prints the output of the job, and tells how it ended. `ended` is `None` after an interrupt.
-    fn outcome(&self, ended: Option<Result<JobEnd, HostError>>, still_locked: bool, terminal: &Terminal) -> JobOutcome {
+    /// Prints the output of the job, and tells how it ended.
+    fn outcome(&self, ended: Result<JobEnd, HostError>, still_locked: bool, terminal: &Terminal) -> JobOutcome {
         let JobEnd { status, printed } = match ended {
-            None => {
-                let failure = Some(format!("{} was interrupted and ended", self.job));
-                return JobOutcome { exit: Exit::Interrupted, end: "interrupted", failure };
-            }
-            Some(Err(error)) => {
+            Err(error) => {
                 let unreachable = error.kind == FailureKind::Unreachable;
                 let (exit, end) = if unreachable { (Exit::Unobserved, "unreachable") } else { (Exit::Error, "failed") };
                 return JobOutcome { exit, end, failure: Some(error.to_string()) };
             }
-            Some(Ok(end)) => end,
+            Ok(end) => end,
         };
         let printed = visible(&printed);
         if !printed.trim().is_empty() {

@@ -24,6 +24,8 @@ mod history;
 mod import;
 mod init;
 mod job;
+mod job_choice;
+mod job_rounds;
 mod jobs;
 mod journals;
 mod last_switched;

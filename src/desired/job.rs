@@ -23,6 +23,8 @@ pub struct DesiredJob {
     pub doc: String,
     /// The words of the command; the first is an absolute path.
     pub command: Vec<String>,
+    /// In place of a command: the setting of a service that is written until it reads as an empty list.
+    pub repeats: Option<(ServiceName, Name)>,
     /// The command for `--dry-run`; empty if there is none.
     pub dry_run: Vec<String>,
     /// Its whole environment.

@@ -71,7 +71,16 @@ fn job(
         return None;
     }
     let folder = format!("{}/run/job-{}-{name}", draft.common.folders.prefix, draft.id.role);
-    let (command, dry_run) = (renderer.words(&spec.command)?, renderer.words(&spec.dry_run)?);
+    let repeats = match &spec.repeat {
+        Some(repeat) if renderer.holds(repeat.when.as_ref())? => {
+            Some((draft.role.service.clone(), repeat.setting.clone()))
+        }
+        _ => None,
+    };
+    let (command, dry_run) = match repeats {
+        Some(_) => (Vec::new(), Vec::new()),
+        None => (renderer.words(&spec.command)?, renderer.words(&spec.dry_run)?),
+    };
     for (words, templates) in [(&command, &spec.command), (&dry_run, &spec.dry_run)] {
         if let Some((first, template)) = words.first().zip(templates.first()).filter(|(word, _)| !word.starts_with('/'))
         {
@@ -92,7 +101,7 @@ fn job(
             env.insert(name.clone(), value);
         }
     }
-    let files = spec.files.iter().map(|(name, spec)| file(draft, name, spec, renderer));
+    let files = spec.files.iter().filter(|_| repeats.is_none()).map(|(name, spec)| file(draft, name, spec, renderer));
     let files: Vec<DesiredFile> = files.collect::<Option<_>>()?;
     Some(DesiredJob {
         name: name.clone(),
@@ -101,6 +110,7 @@ fn job(
         run_as: draft.role.run_as_on(&draft.id.host).cloned(),
         doc: spec.doc.clone(),
         command,
+        repeats,
         dry_run,
         env,
         files: files.into(),

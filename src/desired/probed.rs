@@ -2,7 +2,7 @@
 
 use super::Instance;
 use crate::expr::ExprError;
-use crate::model::{DrainSetting, Probe, ProbeKind};
+use crate::model::{DrainSetting, Expr, Probe, ProbeKind};
 use serde_json::{Value, json};
 
 impl Instance {
@@ -14,6 +14,12 @@ impl Instance {
         let names = json!({ "value": value, "leaving": self.id.to_string() });
         let to = self.context.with(&names).eval(&moved.to.0)?;
         Ok(Some(to).filter(|to| !to.is_null() && to != value))
+    }
+
+    /// Those settings of a drain that apply to this instance. A condition that fails counts as true.
+    pub fn drain_settings<'a>(&self, all: &'a [DrainSetting]) -> Vec<&'a DrainSetting> {
+        let holds = |when: &Expr| self.context.eval_bool(&when.0).unwrap_or(true);
+        all.iter().filter(|moved| moved.when.as_ref().is_none_or(holds)).collect()
     }
 
     /// Whether probes reach both instances at the same ports and addresses.

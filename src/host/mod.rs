@@ -309,7 +309,7 @@ pub trait Services: Send + Sync {
     ) -> Result<(), String> {
         Err(format!("{instance} has no setting {setting} of its own"))
     }
-    /// Sends the request of the `index`-th hook of `before-stop` or `after-ready`.
+    /// Sends the request of the `index`-th hook of a list.
     async fn call(&self, instance: &InstanceId, when: HookTime, index: usize) -> Result<(), String>;
     /// What is still to be moved away from an instance before its removal.
     async fn remaining_data(&self, instance: &InstanceId) -> Result<Vec<serde_json::Value>, String>;
@@ -326,6 +326,8 @@ pub enum HookTime {
     BeforeStop,
     /// `after-ready`.
     AfterReady,
+    /// `after-healthy`.
+    AfterHealthy,
 }
 
 /// The way to all hosts and services.

@@ -179,7 +179,8 @@ fn removal_roll(input: &PlanInput<'_>, removed: &RemovedInstance<'_>, up: &BTree
         actions.push(stop_process(removed.instance, removed.running()));
     }
     actions.push(Action::Withdraw);
-    if drain.is_some() {
+    let after_stop = module.drain.iter().flat_map(|drain| removed.instance.drain_settings(&drain.after_stop));
+    if drain.is_some() || !up.is_empty() && after_stop.count() > 0 {
         actions.push(Action::PutBack);
     }
     let healthy = module.healthy.as_ref().filter(|_| removed.runs() && !up.is_empty());

@@ -49,7 +49,7 @@ impl Exchange<'_> {
                 let address = way.address.as_ref().unwrap_or(&target.host.address);
                 let stream = dial.tcp(&target.host.name, address, port).await?;
                 let answer =
-                    exchange_over(&way, stream, request, parse, deadline).await.map_err(|error| way.explained(error));
+                    self.exchange_over(&way, stream, request, deadline).await.map_err(|error| way.explained(error));
                 match answer {
                     // It may still accept the previous value of the secret.
                     Err(error) if error.is_unknown() => drop(first_error.get_or_insert(error)),
@@ -60,27 +60,31 @@ impl Exchange<'_> {
         };
         tokio::time::timeout_at(deadline + MARGIN, work).await.unwrap_or(Err(ProbeError::TooLong(within)))
     }
-}
 
-async fn exchange_over(
-    way: &ConnectionWay,
-    stream: Box<dyn Stream>,
-    request: &ProbeRequest,
-    parse: Parse,
-    deadline: Instant,
-) -> Result<Answer, ProbeError> {
-    let stream = way.open(stream).await?;
-    match request {
-        ProbeRequest::Http { http, .. } => {
-            let answer = http::exchange(stream, http, way.auth.as_ref(), parse).await?;
-            if way.auth.is_some() && answer.status == Some(UNAUTHORIZED) {
-                return Err(way.refused("401"));
+    async fn exchange_over(
+        &self,
+        way: &ConnectionWay,
+        stream: Box<dyn Stream>,
+        request: &ProbeRequest,
+        deadline: Instant,
+    ) -> Result<Answer, ProbeError> {
+        let Self { platform, dial, target, parse, .. } = *self;
+        let stream = way.open(stream).await?;
+        match request {
+            ProbeRequest::Http { http, .. } => {
+                let answer = http::exchange(stream, http, way.auth.as_ref(), parse).await?;
+                if way.auth.is_some() && answer.status == Some(UNAUTHORIZED) {
+                    return Err(way.refused("401"));
+                }
+                Ok(answer)
             }
-            Ok(answer)
+            ProbeRequest::Tcp { line, .. } => tcp::exchange(stream, line.as_deref(), parse, deadline).await,
+            ProbeRequest::Kafka { port, extras } => {
+                let peers = kafka::BrokerPeers { platform, dial, probed: target.instance, port: *port };
+                kafka::exchange(stream, way, extras, &peers).await
+            }
+            ProbeRequest::Exec { .. } => Err(ProbeError::Request("a program has no port".to_owned())),
         }
-        ProbeRequest::Tcp { line, .. } => tcp::exchange(stream, line.as_deref(), parse, deadline).await,
-        ProbeRequest::Kafka { extras, .. } => kafka::exchange(stream, way, extras).await,
-        ProbeRequest::Exec { .. } => Err(ProbeError::Request("a program has no port".to_owned())),
     }
 }
 

@@ -1,38 +1,47 @@
 //! The requests of the Kafka protocol that modules need: the metadata of all topics, how many copies partitions can
-//! lose, the API versions of a broker, and its configuration.
+//! lose, the API versions of a broker, its configuration, and moves of partitions.
 //!
-//! They are written by hand, because the `kafka-protocol` crate allocates as much as an answer claims to have
-//! (`Vec::with_capacity` of an untrusted length), which aborts on a garbage answer. Every broker since 0.10 understands
-//! version 1 of the metadata request, so it needs no negotiation.
+//! They are written by hand. The `kafka-protocol` crate allocates as much as an answer claims to have
+//! (`Vec::with_capacity` of an untrusted length), which aborts on a garbage answer; it compiles all of Kafka's requests,
+//! and lacks the one that unregisters a controller.
 
 mod acls;
+mod admin;
+mod compact;
 mod configs;
 mod given;
+mod leftovers;
 mod limits;
+mod metadata;
+mod moves;
 mod offsets;
+mod peers;
+mod placement;
 mod quorum;
 mod sasl;
 mod spare;
 mod stricter;
+mod tasks;
+mod throttles;
 mod topics;
 
 pub(super) use acls::DeclaredAcls;
 pub(super) use configs::{BrokerConfigs, ConfigChanges};
 pub(super) use given::given_body;
+pub(super) use peers::BrokerPeers;
 pub(super) use stricter::DeclaredLimits;
+pub(super) use tasks::BrokerTask;
 pub(super) use topics::DeclaredTopics;
 
 use super::answer::{Answer, ProbeError};
 use super::connection::ConnectionWay;
 use crate::remote::Stream;
+use metadata::{ClusterMetadata, metadata_request};
 use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
 /// Largest answer, in bytes: some 100,000 partitions.
 const MAX_ANSWER: usize = 8 << 20;
-
-/// Most partitions; a small answer can claim many.
-const MAX_PARTITIONS: usize = 200_000;
 
 /// The correlation id of every request; the answer repeats it.
 const CORRELATION: i32 = 0x6573;
@@ -64,12 +73,6 @@ fn framed(key: i16, version: i16, body: &[u8]) -> Vec<u8> {
     framed
 }
 
-/// `Metadata`, version 1, and a null array for *all topics* (which, other than naming topics, can't create
-/// one).
-fn metadata_request() -> Vec<u8> {
-    framed(METADATA, 1, &(-1i32).to_be_bytes())
-}
-
 /// What a probe needs beside the metadata.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a property that a module can write")]
@@ -88,7 +91,9 @@ pub(super) struct MetadataExtras {
     pub(super) acls: Option<DeclaredAcls>,
     /// Limits, of which those are read that are stricter than the present ones.
     pub(super) limits: Option<DeclaredLimits>,
-    /// Whether these differences are removed first.
+    /// What is done in place of all this.
+    pub(super) task: Option<BrokerTask>,
+    /// Whether these differences are removed first, or the task changes anything.
     pub(super) change: bool,
 }
 
@@ -97,15 +102,19 @@ pub(super) async fn exchange(
     mut stream: Box<dyn Stream>,
     way: &ConnectionWay,
     extras: &MetadataExtras,
+    peers: &BrokerPeers<'_>,
 ) -> Result<Answer, ProbeError> {
     if let Some(auth) = &way.auth {
         sasl::login(&mut *stream, auth, way).await?;
     }
-    let apis = if extras.apis || extras.spare || extras.quorum {
+    let apis = if extras.apis || extras.spare || extras.quorum || extras.task.is_some() {
         read_api_versions(&send_request(&mut *stream, &api_versions_request()).await?)?
     } else {
         Value::Null
     };
+    if let Some(task) = &extras.task {
+        return Ok(Answer { body: Some(task.run(stream, peers, &apis, extras.change).await?), ..Answer::default() });
+    }
     // A controller knows no such request, and ends the connection.
     let mut body = if apis.is_null() || newest_version(&apis, METADATA).is_some() {
         read_metadata(&send_request(&mut *stream, &metadata_request()).await?)?
@@ -179,41 +188,9 @@ fn read_api_versions(bytes: &[u8]) -> Result<Value, ProbeError> {
     Ok(all.into())
 }
 
-/// Metadata v1 as the `body` of `docs/modules.md`. A topic that has an error and no partitions gets a row with
-/// partition -1 and no leader, so that a gate over the partitions can't overlook it.
+/// The answer to a request for metadata, as a `body`.
 fn read_metadata(bytes: &[u8]) -> Result<Value, ProbeError> {
-    let mut bytes = AnswerBytes::of_answer(bytes)?;
-    let brokers = bytes.array(|bytes| {
-        let (id, host, port) = (bytes.int32()?, bytes.text()?, bytes.int32()?);
-        bytes.text()?; // rack
-        Ok(json!({"id": id, "host": host, "port": port}))
-    })?;
-    let controller = bytes.int32()?;
-    let mut partitions = Vec::new();
-    bytes.array(|bytes| {
-        let (error, topic, _internal) = (bytes.int16()?, bytes.text()?, bytes.int8()?);
-        let before = partitions.len();
-        bytes.array(|bytes| {
-            if partitions.len() >= MAX_PARTITIONS {
-                return Err(garbage("more than 200000 partitions"));
-            }
-            let (own, partition, leader) = (bytes.int16()?, bytes.int32()?, bytes.int32()?);
-            let (replicas, isr) = (bytes.array(AnswerBytes::int32)?, bytes.array(AnswerBytes::int32)?);
-            let error = if own == 0 { error } else { own };
-            partitions.push(json!({
-                "topic": topic, "partition": partition, "leader": leader, "replicas": replicas, "isr": isr,
-                "error": error,
-            }));
-            Ok(())
-        })?;
-        if error != 0 && partitions.len() == before && before < MAX_PARTITIONS {
-            partitions.push(json!({
-                "topic": topic, "partition": -1, "leader": -1, "replicas": [], "isr": [], "error": error,
-            }));
-        }
-        Ok(())
-    })?;
-    Ok(json!({"brokers": brokers, "controller": controller, "partitions": partitions}))
+    Ok(ClusterMetadata::read(bytes)?.body())
 }
 
 /// The unread rest of an answer.
@@ -274,7 +251,8 @@ fn garbage(what: &str) -> ProbeError {
 
 #[cfg(test)]
 mod tests {
-    use super::{CORRELATION, MAX_PARTITIONS, metadata_request, read_metadata};
+    use super::metadata::MAX_PARTITIONS;
+    use super::{CORRELATION, metadata_request, read_metadata};
     use serde_json::json;
 
     fn head(brokers: i32) -> Vec<u8> {

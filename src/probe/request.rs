@@ -69,10 +69,13 @@ impl ProbeRequest {
                 let topics: Option<kafka::DeclaredTopics> = declared(wanted.topics.as_ref(), render)?;
                 let acls: Option<kafka::DeclaredAcls> = declared(wanted.acls.as_ref(), render)?;
                 let limits: Option<kafka::DeclaredLimits> = declared(wanted.limits.as_ref(), render)?;
+                let moves = declared(wanted.moves.as_ref(), render)?.map(kafka::BrokerTask::Moves);
+                let leftovers = declared(wanted.leftovers.as_ref(), render)?.map(kafka::BrokerTask::Leftovers);
+                let task = moves.or(leftovers).or(wanted.elect.then_some(kafka::BrokerTask::Elect));
                 let (apis, spare, quorum, change) = (wanted.apis, wanted.spare, wanted.quorum, wanted.change);
                 Self::Kafka {
                     port: port(probe, target)?,
-                    extras: kafka::MetadataExtras { apis, spare, quorum, broker, topics, acls, limits, change },
+                    extras: kafka::MetadataExtras { apis, spare, quorum, broker, topics, acls, limits, task, change },
                 }
             }
         })
@@ -117,7 +120,7 @@ impl ProbeRequest {
             ProbeKind::Tcp { .. } => true,
             ProbeKind::Kafka(wanted) => {
                 let changes_broker = wanted.broker.as_ref().is_some_and(|broker| broker.set.is_some());
-                !changes_broker && !wanted.change
+                !changes_broker && !wanted.change && !wanted.elect
             }
             ProbeKind::Exec { .. } => false,
         }
@@ -134,6 +137,11 @@ impl fmt::Display for ProbeRequest {
             Self::Tcp { port, line: Some(line) } => write!(f, "`{}` on port {port}", printable(line, 60)),
             Self::Tcp { port, line: None } => write!(f, "port {port}"),
             Self::Exec { words } => write!(f, "`{}`", printable(&words.join(" "), 120)),
+            Self::Kafka { port, extras: kafka::MetadataExtras { task: Some(task), .. } } => match task {
+                kafka::BrokerTask::Moves(_) => write!(f, "moves of partitions on port {port}"),
+                kafka::BrokerTask::Leftovers(_) => write!(f, "throttles and registrations on port {port}"),
+                kafka::BrokerTask::Elect => write!(f, "an election of leaders on port {port}"),
+            },
             Self::Kafka { port, extras } => match (&extras.broker, &extras.topics) {
                 (Some(broker), _) if !broker.changes.is_empty() => {
                     write!(f, "changing its configuration on port {port}")
@@ -170,14 +178,14 @@ fn config_changes(text: &str) -> Result<kafka::ConfigChanges, ProbeError> {
     all.into_iter().map(change).collect()
 }
 
-/// Renders and reads what a module declares for a service, in JSON.
+/// Renders and reads what a module declares for a service, in JSON. `null` declares nothing.
 fn declared<T: DeserializeOwned>(
     template: Option<&Template>,
     render: impl Fn(&Template) -> Result<String, ProbeError>,
 ) -> Result<Option<T>, ProbeError> {
     let Some(template) = template else { return Ok(None) };
     let read = serde_json::from_str(&render(template)?);
-    read.map(Some).map_err(|error| ProbeError::Request(format!("`{}`: {error}", template.0.value)))
+    read.map_err(|error| ProbeError::Request(format!("`{}`: {error}", template.0.value)))
 }
 
 /// The instance's port for a probe.

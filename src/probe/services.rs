@@ -275,6 +275,7 @@ impl Services for Prober {
         let hooks = match when {
             HookTime::BeforeStop => &declared.module.rolling.before_stop,
             HookTime::AfterReady => &declared.module.rolling.after_ready,
+            HookTime::AfterHealthy => &declared.module.rolling.after_healthy,
         };
         // The caller repeats the request and decides what a failure means, since it reports each try.
         match hooks.get(index) {

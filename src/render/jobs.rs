@@ -169,6 +169,7 @@ mod tests {
             host: HostName::new(host).expect("a name"),
             doc: String::new(),
             command: Vec::new(),
+            repeats: None,
             dry_run: Vec::new(),
             env: BTreeMap::new(),
             files: [].into(),

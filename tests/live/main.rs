@@ -51,6 +51,7 @@ mod machines;
 mod masters;
 mod memcached;
 mod module_mistakes;
+mod moves;
 mod one_edit;
 mod opensearch;
 mod overrides;

@@ -113,8 +113,10 @@ pub struct GivenMetadata {
     pub dynamic_default: Map<String, Json>,
     /// The settings that topics have for themselves.
     pub topics: Vec<(String, Map<String, Json>)>,
-    /// What differs from the declared topics or permissions.
+    /// What differs from the declared topics or permissions, or is left over.
     pub differences: Vec<String>,
+    /// Controllers that have left, and that the version can't unregister.
+    pub lasting: Vec<i64>,
 }
 
 fn metadata() -> Part<GivenMetadata, CaseScope> {
@@ -123,6 +125,8 @@ fn metadata() -> Part<GivenMetadata, CaseScope> {
         brokers = ids("brokers").or_empty("none"),
         /// The controller; -1: none.
         controller = prop("controller", of()).optional("the first broker"),
+        /// Controllers that have left, and that the version can't unregister.
+        lasting = ids("lasting").or_empty("none"),
         /// A partition.
         partitions = child("partition", partition()).many(),
         /// The quorum of controllers.
@@ -137,11 +141,11 @@ fn metadata() -> Part<GivenMetadata, CaseScope> {
         dynamic_default = child("dynamic-default", literals("NAME").about("Its value.")).or_empty(),
         /// The settings that a topic has for itself.
         topics = child("topic", topic()).many(),
-        /// What differs from the declared topics or permissions.
+        /// What differs from the declared topics or permissions, or is left over.
         differences = values_of("differences", arg("TEXT", text()).about("One difference.")),
         => {
             let controller = or_first(controller, &brokers);
-            GivenMetadata { brokers, controller, partitions, quorum, apis, configs, dynamic, dynamic_default, topics, differences }
+            GivenMetadata { brokers, controller, partitions, quorum, apis, configs, dynamic, dynamic_default, topics, differences, lasting }
         }
     }
 }
@@ -169,6 +173,8 @@ pub struct GivenPartition {
     pub replicas: Vec<i64>,
     /// Those that are in sync.
     pub in_sync: Vec<i64>,
+    /// While it moves: its replicas afterwards.
+    pub moves_to: Option<Vec<i64>>,
     /// `min.insync.replicas` of its topic.
     pub min_in_sync: i64,
     /// The messages that a stricter limit would delete.
@@ -187,6 +193,8 @@ fn partition() -> Part<GivenPartition, CaseScope> {
         replicas = ids("replicas").needed(),
         /// Those that are in sync.
         in_sync = ids("isr").optional("all replicas"),
+        /// While it moves: its replicas afterwards.
+        moves_to = ids("moves-to").optional("it does not move"),
         /// Its leader; -1: none.
         leader = prop("leader", of()).optional("the first one in sync"),
         /// `min.insync.replicas` of the topic.
@@ -197,7 +205,7 @@ fn partition() -> Part<GivenPartition, CaseScope> {
         bytes = prop("bytes", of()).or("0"),
         => {
             let in_sync = in_sync.unwrap_or_else(|| replicas.clone());
-            GivenPartition { topic, number, leader: or_first(leader, &in_sync), replicas, in_sync, min_in_sync, messages, bytes }
+            GivenPartition { topic, number, leader: or_first(leader, &in_sync), replicas, in_sync, moves_to, min_in_sync, messages, bytes }
         }
     }
 }
@@ -215,6 +223,8 @@ pub struct GivenQuorum {
     pub silent: Vec<i64>,
     /// Members that the leader has never heard.
     pub unseen: Vec<i64>,
+    /// Members that answer, and last had all metadata a minute ago.
+    pub behind: Vec<i64>,
 }
 
 fn quorum() -> Part<GivenQuorum, CaseScope> {
@@ -229,7 +239,9 @@ fn quorum() -> Part<GivenQuorum, CaseScope> {
         silent = ids("silent").or_empty("none"),
         /// Members that the leader has never heard.
         unseen = ids("unseen").or_empty("none"),
-        => GivenQuorum { leader: or_first(leader, &voters), voters, observers, silent, unseen }
+        /// Members that answer, and last had all metadata a minute ago.
+        behind = ids("behind").or_empty("none"),
+        => GivenQuorum { leader: or_first(leader, &voters), voters, observers, silent, unseen, behind }
     }
 }
 

@@ -21,7 +21,10 @@ node! {
         /// A condition before the drain. It can be waived as `MODULE.NAME`.
         rules: Vec<SafetyRule> = safety_rules(later(), later()),
         /// Makes the service move the data.
-        sets: Vec<DrainSetting> = child("set", DrainSetting::parts(prop("put-back", of()).or("#true"))).many(),
+        sets: Vec<DrainSetting> = child("set", DrainSetting::parts(
+            prop("put-back", of()).or("#true"),
+            prop("every", duration()).or("1m"),
+        )).many(),
         /// The data that is still there: a list of texts, or of maps with a `name`.
         left: ValueProbe = child("left", value_probe()).needed(
             "`drain` has no `left`",
@@ -31,19 +34,26 @@ node! {
         /// Why nothing moves, read about once a minute, over `left`.
         stuck: Option<Probe> = child("stuck", one_probe(Use::STUCK)).optional(),
         /// A setting that is written when nothing is left.
-        finish: Vec<DrainSetting> = child("finish", DrainSetting::parts(later())).many(),
+        finish: Vec<DrainSetting> = child("finish", DrainSetting::parts(later(), later())).many(),
+        /// A setting that is written when a removed instance has stopped, also one without a drain. Its failure is a
+        /// warning.
+        after_stop: Vec<DrainSetting> = child("after-stop", DrainSetting::parts(later(), later())).many(),
     }
 }
 
 node! {
     /// A setting whose new value depends on its current one.
     #[derive(Debug, Clone)]
-    pub struct DrainSetting(put_back: Part<bool, Scope>) in Scope {
+    pub struct DrainSetting(put_back: Part<bool, Scope>, every: Part<Duration, Scope>) in Scope {
         /// A `setting` of the module.
         setting: Name = setting_value(),
         /// Over `value`, the current value, and `leaving`, the instance's name; `none` changes nothing.
         to: Expr = prop("to", expr(names::MOVED)).needed(),
         /// Restore the old value when the instance has stopped.
         put_back: bool = put_back,
+        /// How often it is written again while data is left.
+        every: Duration = every,
+        /// Whether it applies to the instance.
+        when: Option<Expr> = prop("when", expr(&[])).optional("always"),
     }
 }

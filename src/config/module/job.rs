@@ -3,11 +3,11 @@
 use super::consequences::JobLimit;
 use super::escape::{Escape, escape};
 use super::files::FileContent;
-use super::kinds::{expr, module_names, named, sentence, template, template_file};
+use super::kinds::{expr, module_names, named, sentence, setting_value, template, template_file};
 use super::process::{command, environment};
 use super::scope::Scope;
 use super::texts::{Expr, Template};
-use crate::config::read::{Kind, Part, arg, child, duration, either, flag, node, parts, prop, span, text};
+use crate::config::read::{Kind, Node, Part, arg, child, duration, either, flag, node, parts, prop, span, text};
 use crate::diag::{Code, Diag, Span, Spanned};
 use crate::primitives::{ModuleName, Name};
 use indexmap::IndexMap;
@@ -34,11 +34,9 @@ node! {
         /// A file in the folder that it runs in.
         files: IndexMap<String, JobFile> = child("file", file()).many().collect(),
         /// The program and its arguments; no shell reads them.
-        command: Vec<Template> = child("command", command()).needed(
-            "this job has no `command`",
-            "nothing to run",
-            "add command \"{{ software }}/bin/…\"; its first word is an absolute path",
-        ),
+        command: Vec<Template> = child("command", command()).or_empty(),
+        /// In place of the command: esapply writes a setting again and again, until it reads as an empty list.
+        repeat: Option<JobRepeat> = child("repeat", JobRepeat::parts()).optional(),
         /// The command that shows the effect and changes nothing.
         dry_run: Vec<Template> = child("dry-run", command()).or_empty(),
         /// Variables of its environment; an empty one is left out.
@@ -50,9 +48,31 @@ node! {
     }
 }
 
+node! {
+    /// The work of a job that is done through the service's API. It can't have a schedule.
+    #[derive(Debug, Clone)]
+    pub struct JobRepeat in Scope {
+        /// It is read as the lines that say what is left; the first one is shown as progress.
+        setting: Name = setting_value(),
+        /// Whether it is used.
+        when: Option<Expr> = prop("when", expr(&[])).optional("always"),
+    }
+}
+
+/// Checks that a job always has something to do.
+fn complete(job: Job, node: &Node<'_>, _: &Scope) -> Option<Job> {
+    let has_command = node.children().iter().any(|child| child.name() == "command");
+    let has_repeat = node.children().iter().any(|child| child.name() == "repeat" && !child.has_prop("when"));
+    if !has_command && !has_repeat {
+        let diag = Diag::at(Code::Missing, node.span(), "this job has no `command`").label("nothing to run");
+        return node.cx.fail(diag.help("add command \"{{ software }}/bin/…\"; its first word is an absolute path"));
+    }
+    Some(Job { attended: job.attended || job.repeat.is_some(), ..job })
+}
+
 /// All jobs of a module, by name.
 pub(super) fn jobs() -> Part<IndexMap<Name, Job>, Scope> {
-    child("job", named("the job's name", "Its name.", Job::parts()))
+    child("job", named("the job's name", "Its name.", Job::parts().and_then(complete)))
         .unique("the job", "keep one of them")
         .many()
         .collect()

@@ -64,7 +64,7 @@ pub use import::{
     DerivedLines, DerivedText, EffectiveSetting, HostSettings, ImportCron, ImportList, ImportNeed, ImportSetting,
     ImportSign, ImportSpec, OwnSettings, YamlDialect,
 };
-pub use job::{Job, JobFile};
+pub use job::{Job, JobFile, JobRepeat};
 pub use keys::{KeyPrecedence, KeyRules, OverruledKey};
 pub use live::LiveSetting;
 pub use names::PARTS;

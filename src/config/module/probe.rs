@@ -167,7 +167,14 @@ node! {
         /// Limits as JSON: the brokers' `defaults`, and the list `topics`. Those that are stricter than the present ones
         /// are `body.limits`.
         limits: Option<Template> = prop("limits", template(how.sent)).optional("none"),
-        /// The differences of `topics` or `acls` are removed first.
+        /// A goal for the copies of partitions, as JSON. What must move is `body.moves`; `body` has nothing else.
+        moves: Option<Template> = prop("moves", template(how.sent)).optional("none"),
+        /// The declared nodes as JSON. Throttles and registrations that are left over are `body.leftovers`; `body` has
+        /// nothing else.
+        leftovers: Option<Template> = prop("leftovers", template(how.sent)).optional("none"),
+        /// The probed broker becomes the leader of the partitions that prefer it; `body` has only their number, `elected`.
+        elect: bool = flag("elect"),
+        /// The differences of `topics` or `acls` are removed first; the next `moves` start; `leftovers` are removed.
         change: bool = flag("change"),
     }
 }

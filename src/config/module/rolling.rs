@@ -55,6 +55,8 @@ node! {
         // They run after `ready` and before `healthy`.
         /// Actions when it serves again.
         after_ready: Vec<Hook> = child("after-ready", hooks()).or_empty(),
+        /// Actions when it has started, and its service is healthy again.
+        after_healthy: Vec<Hook> = child("after-healthy", hooks()).or_empty(),
         // Their canary is not rolled back.
         /// Changes of versions with a point of no return.
         "no-return" {

@@ -107,6 +107,7 @@ pub(crate) fn module(module: &str) -> Module {
             last: vec![],
             before_stop: vec![],
             after_ready: vec![],
+            after_healthy: vec![],
             no_return: None,
             no_return_of_files: None,
         },

@@ -16,13 +16,16 @@ use std::time::Duration;
 pub(in super::super) type ConfigChanges = Vec<(String, Option<String>)>;
 
 /// The resource types of a broker and of a topic.
-const BROKER: i8 = 4;
+pub(super) const BROKER: i8 = 4;
 pub(super) const TOPIC: i8 = 2;
 
 /// The sources of a value that was set for this topic, or at runtime for this broker or for all brokers.
 const SET_FOR_TOPIC: i8 = 1;
 const SET_FOR_BROKER: i8 = 2;
 const SET_FOR_ALL: i8 = 3;
+
+/// The error for a topic that was just deleted.
+pub(super) const UNKNOWN_TOPIC: i16 = 3;
 
 /// A broker applies a change a moment after its answer: how often it is read again, and the pause between.
 const READS: u32 = 40;
@@ -158,14 +161,39 @@ pub(super) async fn alter(
     changes: &ConfigChanges,
 ) -> Result<(), ProbeError> {
     let mut says = resource(kind, name)?;
-    says.extend(count(changes.len())?.to_be_bytes());
-    for (name, value) in changes {
-        text(&mut says, Some(name))?;
-        says.push(u8::from(value.is_none()));
-        text(&mut says, value.as_deref())?;
-    }
+    add_changes(&mut says, changes)?;
     says.push(0); // not only validated
     accepted(&send_request(stream, &framed(44, 0, &says)).await?)
+}
+
+/// The same for several topics. One that does not exist is left out.
+pub(super) async fn alter_topics(stream: &mut dyn Stream, topics: &[(&str, ConfigChanges)]) -> Result<(), ProbeError> {
+    let mut says = count(topics.len())?.to_be_bytes().to_vec();
+    for (topic, changes) in topics {
+        says.extend(TOPIC.to_be_bytes());
+        text(&mut says, Some(topic))?;
+        add_changes(&mut says, changes)?;
+    }
+    says.push(0); // not only validated
+    let answer = send_request(stream, &framed(44, 0, &says)).await?;
+    let (mut bytes, count) = resources(&answer)?;
+    for _ in 0..count {
+        let (code, why, _kind, topic) = (bytes.int16()?, bytes.text()?, bytes.int8()?, bytes.text()?);
+        if code != 0 && code != UNKNOWN_TOPIC {
+            return Err(ProbeError::Refused(format!("settings of {topic}: error {code}: {why}")));
+        }
+    }
+    Ok(())
+}
+
+fn add_changes(says: &mut Vec<u8>, changes: &ConfigChanges) -> Result<(), ProbeError> {
+    says.extend(count(changes.len())?.to_be_bytes());
+    for (name, value) in changes {
+        text(says, Some(name))?;
+        says.push(u8::from(value.is_none()));
+        text(says, value.as_deref())?;
+    }
+    Ok(())
 }
 
 /// `AlterConfigs` v0: all values that are set at runtime after the change.

@@ -1,7 +1,12 @@
 //! The `body` of a probe for a cluster that a test case describes. It has only what the probe asks for.
 
 use super::MetadataExtras;
+use super::admin::Reassignment;
 use super::limits::given_limits;
+use super::metadata::{ClusterMetadata, LiveBroker, PartitionRow};
+use super::moves::{MoveGoal, MoveSurvey};
+use super::placement::{BrokerId, PartitionId};
+use super::tasks::BrokerTask;
 use crate::model::{GivenMetadata, GivenPartition, GivenQuorum};
 use serde_json::{Map, Value, json};
 
@@ -13,6 +18,14 @@ const SILENT: u64 = 60_000;
 const LEADER_NOT_AVAILABLE: i16 = 5;
 
 pub(in super::super) fn given_body(metadata: &GivenMetadata, port: u16, extras: &MetadataExtras) -> Value {
+    match &extras.task {
+        Some(BrokerTask::Moves(goal)) => return json!({ "moves": moves(metadata, goal) }),
+        Some(BrokerTask::Leftovers(_)) => {
+            return json!({ "leftovers": { "found": metadata.differences, "lasting": metadata.lasting } });
+        }
+        Some(BrokerTask::Elect) => return json!({ "elected": 0 }),
+        None => {}
+    }
     let broker = |id: &i64| json!({ "id": id, "host": format!("broker-{id}"), "port": port });
     let mut body = Map::new();
     body.insert("brokers".into(), metadata.brokers.iter().map(broker).collect());
@@ -48,6 +61,32 @@ pub(in super::super) fn given_body(metadata: &GivenMetadata, port: u16, extras: 
     body.into()
 }
 
+/// What the real planner makes of the given partitions.
+fn moves(metadata: &GivenMetadata, goal: &MoveGoal) -> Value {
+    let small = |number: i64| i32::try_from(number).unwrap_or(i32::MAX);
+    let ids = |ids: &[i64]| ids.iter().copied().map(small).collect::<Vec<BrokerId>>();
+    let id = |given: &GivenPartition| PartitionId { topic: given.topic.clone(), number: small(given.number) };
+    let row = |given: &GivenPartition| PartitionRow {
+        id: id(given),
+        leader: small(given.leader),
+        replicas: ids(&given.replicas),
+        in_sync: ids(&given.in_sync),
+        error: 0,
+    };
+    let running = |given: &GivenPartition| {
+        let target = given.moves_to.as_ref()?;
+        let adding: Vec<i64> = target.iter().copied().filter(|broker| !given.in_sync.contains(broker)).collect();
+        Some((id(given), Reassignment { target: ids(target), adding: ids(&adding) }))
+    };
+    let cluster = ClusterMetadata {
+        brokers: ids(&metadata.brokers).into_iter().map(|id| LiveBroker { id, ..LiveBroker::default() }).collect(),
+        controller: small(metadata.controller),
+        partitions: metadata.partitions.iter().map(row).collect(),
+    };
+    let survey = MoveSurvey::new(goal, &cluster, &metadata.partitions.iter().filter_map(running).collect());
+    survey.body(&survey.plan())
+}
+
 fn partition(given: &GivenPartition, with_spare: bool) -> Value {
     let GivenPartition { topic, number, leader, replicas, in_sync, min_in_sync, .. } = given;
     let error = if *leader < 0 { LEADER_NOT_AVAILABLE } else { 0 };
@@ -63,7 +102,9 @@ fn partition(given: &GivenPartition, with_spare: bool) -> Value {
 fn quorum(given: &GivenQuorum) -> Value {
     let member = |id: &i64| {
         let silent = if given.silent.contains(id) { SILENT } else { FOLLOWING };
-        json!({ "id": id, "lag": 0, "silent": (!given.unseen.contains(id)).then_some(silent) })
+        let behind = if given.behind.contains(id) { SILENT } else { silent };
+        let is_seen = !given.unseen.contains(id);
+        json!({ "id": id, "lag": 0, "silent": is_seen.then_some(silent), "behind": is_seen.then_some(behind) })
     };
     let members = |ids: &[i64]| ids.iter().map(member).collect::<Value>();
     json!({ "leader": given.leader, "voters": members(&given.voters), "observers": members(&given.observers) })

@@ -1,6 +1,6 @@
 //! `body.limits`: reads the limits that a broker and its topics have (since 1.1), and what stricter ones would delete.
 
-use super::configs::{TOPIC, count, text};
+use super::configs::{BROKER, TOPIC, UNKNOWN_TOPIC, count, text};
 use super::offsets::{self, PartitionNumbers};
 use super::stricter::{
     BYTES, DeclaredLimits, MINIMUM, POLICY, StricterLimit, TIME, ValueInForce, ValuesInForce, WHOLE_TOPIC,
@@ -15,12 +15,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{SystemTime, UNIX_EPOCH};
 
 const DESCRIBE_CONFIGS: i16 = 32;
-
-/// The resource type of a broker.
-const BROKER: i8 = 4;
-
-/// The error for a topic that was just deleted.
-const UNKNOWN_TOPIC: i16 = 3;
 
 /// The sources of values that were set for a topic, for one running broker, or for all of them.
 const SET_FOR_TOPIC: &[i8] = &[1];
@@ -98,7 +92,7 @@ fn by_topic_names(broker: &ValuesInForce) -> ValuesInForce {
 }
 
 /// `DescribeConfigs` v1: some values of brokers or topics, by name.
-async fn describe(
+pub(super) async fn describe(
     stream: &mut dyn Stream,
     kind: i8,
     names: &[&str],

@@ -131,6 +131,7 @@ pub(super) fn module() -> Module {
             last: Vec::new(),
             before_stop: Vec::new(),
             after_ready: Vec::new(),
+            after_healthy: vec![],
             no_return: None,
             no_return_of_files: None,
         },

@@ -316,6 +316,7 @@ fn change(page: &mut ExplainPage, module: &Module) {
     }
     rolling.before_stop.iter().for_each(|one| page.line(2, &format!("before a stop: {}", hook(one))));
     rolling.after_ready.iter().for_each(|one| page.line(2, &format!("once ready: {}", hook(one))));
+    rolling.after_healthy.iter().for_each(|one| page.line(2, &format!("once healthy: {}", hook(one))));
     if let Some(no_return) = &rolling.no_return {
         page.line(2, &format!("no way back for an instance that has started, when {}", inline(no_return)));
     }

@@ -174,6 +174,9 @@ pub(super) fn probe(probe: &Probe) -> String {
                 (Some(_), _) => "the broker's configuration".to_owned(),
                 (None, Some(declared)) if probe.change => format!("changes of {declared}"),
                 (None, Some(declared)) => format!("what differs from the declared {declared}"),
+                (None, None) if probe.elect => "the leaders that belong on it".to_owned(),
+                (None, None) if probe.leftovers.is_some() => "throttles and registrations that are left".to_owned(),
+                (None, None) if probe.moves.is_some() => "the partitions that must move".to_owned(),
                 (None, None) => "the cluster's metadata".to_owned(),
             };
             format!("{what} by its own protocol{port}")

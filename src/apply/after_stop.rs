@@ -1,0 +1,42 @@
+//! Tells a service that a removed instance has stopped, so that it can forget it.
+
+use super::events::EventKind;
+use super::run::Run;
+use super::step_error::StepError;
+use super::subject::EventSubject;
+use crate::desired::Instance;
+use crate::model::DrainSetting;
+use std::time::Duration;
+
+/// A service may need a moment to notice the stop.
+const TRIES: u32 = 10;
+const PAUSE: Duration = Duration::from_secs(1);
+
+impl Run<'_> {
+    /// Writes the settings of `after-stop`. The instance is gone either way, so a failure is a warning.
+    pub(crate) async fn after_stop(&self, instance: &Instance) -> Result<(), StepError> {
+        let Some(drain) = &instance.module.drain else { return Ok(()) };
+        for setting in instance.drain_settings(&drain.after_stop) {
+            for attempt in 1..=TRIES {
+                self.locks_held().await?;
+                let Err(why) = self.write_after_stop(instance, setting).await else { break };
+                if attempt < TRIES {
+                    tokio::time::sleep(PAUSE).await;
+                } else {
+                    let text = format!("it has stopped, but {} may still list it: {why}", instance.service);
+                    self.tell(EventKind::Warned { subject: EventSubject::Instance(instance.id.clone()), text }).await;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    async fn write_after_stop(&self, instance: &Instance, setting: &DrainSetting) -> Result<(), String> {
+        let services = self.connections.services();
+        let value = services.read_setting(&instance.service, &setting.setting).await?;
+        match instance.drained_value(setting, &value).map_err(|error| error.to_string())? {
+            Some(to) => services.write_setting(&instance.service, &setting.setting, &to).await,
+            None => Ok(()),
+        }
+    }
+}

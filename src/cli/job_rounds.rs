@@ -1,0 +1,84 @@
+//! A job that works through the API of its service: it writes a setting in rounds, until that reads as an empty list.
+
+use super::terminal::Terminal;
+use crate::host::Services;
+use crate::inventory::printable;
+use crate::model::{Name, ServiceName};
+use serde_json::Value;
+use std::time::Duration;
+use tokio::time::{Instant, sleep};
+
+/// The pause between two rounds, and the least time between two lines of progress.
+const PAUSE: Duration = Duration::from_secs(1);
+const SHOWN_EVERY: Duration = Duration::from_secs(10);
+
+/// How long rounds may fail in a row: a service may have to elect a new leader first.
+const FAILING_WITHIN: Duration = Duration::from_mins(1);
+
+/// Longest line, in characters.
+const LINE: usize = 400;
+
+const NOTHING_LEFT: &str = "nothing is left to do";
+
+pub(super) struct JobRounds<'a> {
+    pub(super) services: &'a dyn Services,
+    pub(super) service: &'a ServiceName,
+    pub(super) setting: &'a Name,
+    pub(super) terminal: &'a Terminal,
+}
+
+impl JobRounds<'_> {
+    /// Prints what is left, and changes nothing.
+    pub(super) async fn show(&self) -> Result<(), String> {
+        let left = self.left().await?;
+        self.terminal.print(&format!("{}\n", if left.is_empty() { NOTHING_LEFT.to_owned() } else { left.join("\n") }));
+        Ok(())
+    }
+
+    /// Does rounds until nothing was left both before and after one of them. That round may have tidied up.
+    pub(super) async fn run(&self, within: Duration, still_locked: impl Fn() -> bool) -> Result<(), String> {
+        let began = Instant::now();
+        let (mut worked_at, mut was_empty) = (began, false);
+        let mut shown: Option<(String, Instant)> = None;
+        loop {
+            if !still_locked() {
+                return Err("its lock was lost".to_owned());
+            }
+            let round = self.round().await;
+            if round.is_ok() {
+                worked_at = Instant::now();
+            }
+            let is_empty = round.as_ref().is_ok_and(Vec::is_empty);
+            if is_empty && was_empty {
+                self.terminal.print(&format!("{NOTHING_LEFT}\n"));
+                return Ok(());
+            }
+            was_empty = is_empty;
+            if let Some(says) = round.map_or_else(Some, |left| left.into_iter().next()) {
+                if worked_at.elapsed() >= FAILING_WITHIN {
+                    return Err(says);
+                }
+                if began.elapsed() >= within {
+                    return Err(format!("its time limit is over: {says}; run it again to continue"));
+                }
+                if shown.as_ref().is_none_or(|(last, at)| *last != says && at.elapsed() >= SHOWN_EVERY) {
+                    self.terminal.complain(&format!("waiting: {says}\n"));
+                    shown = Some((says, Instant::now()));
+                }
+            }
+            sleep(PAUSE).await;
+        }
+    }
+
+    async fn round(&self) -> Result<Vec<String>, String> {
+        self.services.write_setting(self.service, self.setting, &Value::Null).await?;
+        self.left().await
+    }
+
+    async fn left(&self) -> Result<Vec<String>, String> {
+        let value = self.services.read_setting(self.service, self.setting).await?;
+        let lines: Vec<String> = serde_json::from_value(value)
+            .map_err(|error| format!("the setting `{}` must read as a list of texts: {error}", self.setting))?;
+        Ok(lines.iter().map(|line| printable(line, LINE)).collect())
+    }
+}

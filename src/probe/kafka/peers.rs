@@ -1,0 +1,73 @@
+//! Connections to the other nodes of the probed broker's service. Only a broker itself takes its settings, and with
+//! ZooKeeper only the controller takes moves. A node's id is the ordinal of its instance.
+
+use super::placement::BrokerId;
+use super::sasl;
+use crate::desired::{Instance, Platform};
+use crate::probe::answer::ProbeError;
+use crate::probe::connection::{ConnectionWay, ways};
+use crate::probe::dial::Dial;
+use crate::probe::target::ProbedInstance;
+use crate::remote::Stream;
+use std::time::Duration;
+
+/// How long a connection and its login may take. One silent host must not use up the time of the whole probe.
+const OPEN_WITHIN: Duration = Duration::from_secs(5);
+
+pub(in super::super) struct BrokerPeers<'a> {
+    pub(in super::super) platform: &'a Platform,
+    pub(in super::super) dial: &'a dyn Dial,
+    pub(in super::super) probed: &'a Instance,
+    /// The port of the probe. Other brokers may have another number for it.
+    pub(in super::super) port: u16,
+}
+
+impl BrokerPeers<'_> {
+    /// Whether this node is a removed instance that its host still has.
+    pub(super) fn is_removed(&self, id: BrokerId) -> bool {
+        self.platform.removed.values().any(|instance| self.is_node(instance, id))
+    }
+
+    fn is_node(&self, instance: &Instance, id: BrokerId) -> bool {
+        instance.service == self.probed.service && instance.ordinal == i64::from(id)
+    }
+
+    /// Connects to a node and logs in: at this port, or else at the one of the probe.
+    pub(super) async fn open(&self, id: BrokerId, port: Option<u16>) -> Result<Box<dyn Stream>, ProbeError> {
+        let Platform { declared, running_elsewhere, removed, .. } = self.platform;
+        let port_name = self.probed.ports.iter().find(|(_, number)| **number == self.port).map(|(name, _)| name);
+        let mut instances: Vec<&Instance> = declared.values().chain(running_elsewhere.values()).collect();
+        instances.extend(removed.values());
+        instances.retain(|instance| self.is_node(instance, id));
+        let mut failure = ProbeError::Request(format!("node {id} is on no host of the file"));
+        for instance in instances {
+            let port = port.or_else(|| instance.ports.get(port_name?).copied());
+            let Some((port, host)) = port.zip(self.platform.hosts.get(&instance.id.host)) else { continue };
+            let target = ProbedInstance { instance, host };
+            for way in ways(self.platform, target, port)? {
+                match tokio::time::timeout(OPEN_WITHIN, self.log_in(target, port, &way)).await {
+                    Ok(Ok(stream)) => return Ok(stream),
+                    Ok(Err(error)) => {
+                        failure = ProbeError::Request(format!("{}: {}", instance.id, way.explained(error)))
+                    }
+                    Err(_) => failure = ProbeError::Request(format!("{} does not answer", instance.id)),
+                }
+            }
+        }
+        Err(failure)
+    }
+
+    async fn log_in(
+        &self,
+        target: ProbedInstance<'_>,
+        port: u16,
+        way: &ConnectionWay,
+    ) -> Result<Box<dyn Stream>, ProbeError> {
+        let address = way.address.as_ref().unwrap_or(&target.host.address);
+        let mut stream = way.open(self.dial.tcp(&target.host.name, address, port).await?).await?;
+        if let Some(auth) = &way.auth {
+            sasl::login(&mut *stream, auth, way).await?;
+        }
+        Ok(stream)
+    }
+}

@@ -9,6 +9,7 @@ use es_cluster::diag::{Span, Spanned};
 use es_cluster::model::{DrainSetting, Expr, Name};
 use es_cluster::sim::{Behaviour, Effect, Faults};
 use std::sync::Arc;
+use std::time::Duration;
 
 fn throttle() -> Name {
     Name::new("throttle").expect("name")
@@ -22,7 +23,7 @@ async fn removed(to: &str, faults: Faults) -> Applied {
     let service = platform.services.get_mut(&service_name(1)).expect("the store");
     let drain = Arc::make_mut(&mut service.module).drain.as_mut().expect("a drain");
     let to = Expr(Spanned::new(to.to_owned(), Span::default()));
-    drain.finish.push(DrainSetting { setting: throttle(), to, put_back: false });
+    drain.finish.push(DrainSetting { setting: throttle(), to, put_back: false, every: Duration::ZERO, when: None });
     cluster.set_setting(&service_name(1), &throttle(), "on".into());
     with_faults(&cluster, faults);
     run(&cluster, &mut platform).await.expect("no refusal")

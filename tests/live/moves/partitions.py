@@ -6,10 +6,11 @@ usage: partitions.py HOST:PORT list | fill TOPIC BYTES | verify TOPIC BYTES
 import json
 import struct
 import sys
+from ipaddress import ip_address
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[3] / "fixtures/stand-ins/wire"))
-from kafka import METADATA, Client
+from kafka import METADATA, Client, KafkaError
 
 
 def partitions(client: Client) -> list:
@@ -33,7 +34,12 @@ def partitions(client: Client) -> list:
 def main(address: str, action: str, topic: str = "", size: str = "0") -> None:
     host, _, port = address.rpartition(":")
     client = Client([(host, int(port))], 60.0)
-    rows = partitions(client)
+    try:
+        rows = partitions(client)
+    except (OSError, KafkaError):
+        # The broker may be restarting. Then the one on the next address is not.
+        client = Client([(str(ip_address(host) + 1), int(port))], 60.0)
+        rows = partitions(client)
     if action == "list":
         print(json.dumps(rows))
         return

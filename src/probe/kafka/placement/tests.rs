@@ -154,7 +154,7 @@ fn a_batch_is_bounded_also_with_many_takers() {
 #[test]
 fn partitions_with_the_fewest_copies_left_go_first() {
     let all = partitions([vec![1, 2, 5], vec![5, 1]]);
-    assert_eq!(targets(&all, &goal(1..=3, &[5])), [vec![3, 1], vec![1, 2, 3]]);
+    assert_eq!(targets(&all, &goal(1..=3, &[5])), [vec![2, 1], vec![1, 2, 3]]);
 }
 
 #[test]

@@ -121,6 +121,7 @@ impl Recipe {
             into: place(&source.into)?,
             as_it_is: false,
             without: source.without.clone(),
+            folders: source.folders.clone(),
         };
         let kind = match &source.kind {
             SourceKind::File { name } => RecipeKind::File { name: file_name(text(name)?)? },
@@ -215,8 +216,10 @@ impl fmt::Display for Recipe {
                 write!(f, " {key}={value}")?;
             }
         }
-        if !self.layout.without.is_empty() {
-            write!(f, " without={}", self.layout.without.join(","))?;
+        for (key, paths) in [("without", &self.layout.without), ("folders", &self.layout.folders)] {
+            if !paths.is_empty() {
+                write!(f, " {key}={}", paths.join(","))?;
+            }
         }
         Ok(())
     }

@@ -17,8 +17,7 @@ use std::time::Duration;
 const V6: &str = r#"jdk "11.0.13"; elasticsearch "6.8.23";"#;
 const V7: &str = r#"jdk "11.0.13"; elasticsearch "7.10.2";"#;
 const V1: &str = r#"jdk "11.0.13"; opensearch "1.3.14" continues="elasticsearch" { plugin "reindex" "1.3.14"; };"#;
-const V2: &str =
-    r#"jdk "17.0.9"; opensearch "2.19.1" continues="elasticsearch" { plugin "opensearch-job-scheduler" "2.19.1.0"; };"#;
+const V2: &str = r#"jdk "17.0.9"; opensearch "2.19.1" continues="elasticsearch";"#;
 const V3: &str = r#"jdk "JAVA"; opensearch "3.6.0" continues="elasticsearch";"#;
 
 /// The role keeps its name on the whole road.

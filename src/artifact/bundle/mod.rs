@@ -83,6 +83,9 @@ pub(super) struct BundleLayout {
     /// Files and folders below `root` that are left out.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) without: Vec<String>,
+    /// Folders below `root` that the bundle has even if the archive does not.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) folders: Vec<String>,
 }
 
 /// A fetched file.
@@ -117,6 +120,9 @@ pub(super) fn pack(
     let refused = |why| RefusedArchive { archive: names.join(", "), why };
     if spool.is_empty() {
         return Err(refused(ArchiveRefusal::Empty));
+    }
+    for folder in &layout.folders {
+        spool.folder(&join(&layout.into, folder)).map_err(refused)?;
     }
     spool.write(out).map_err(refused)
 }

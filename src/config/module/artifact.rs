@@ -95,6 +95,9 @@ node! {
         /// Paths below `root` that hosts do not need.
         without: Vec<String> =
             child("without", arg("PATH", relative_path()).at_least_one().about("A file or folder.")).many().flatten(),
+        /// Empty folders that the software needs, and that the source has lost. A service can't write into its software.
+        folders: Vec<String> =
+            child("folders", arg("PATH", relative_path()).at_least_one().about("A folder below `root`.")).many().flatten(),
         /// The source's own names of processors.
         processor_map: IndexMap<String, String> =
             child("processor-map", map("OURS", text()).about("The source's name.")).many().flatten(),

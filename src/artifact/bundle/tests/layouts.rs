@@ -61,6 +61,13 @@ fn without_leaves_out_paths_below_the_root() {
 }
 
 #[test]
+fn folders_that_an_archive_lacks_are_added() {
+    let layout = BundleLayout { folders: vec!["lib".to_owned(), "plugins".to_owned()], ..layout("top", "") };
+    let bundle = with_layout(Tar::new().file("top/lib/a", b"1"), &layout).expect("packed");
+    assert_eq!(listing(&bundle), ["lib/ 755", "lib/a 644 1", "plugins/ 755"]);
+}
+
+#[test]
 fn a_link_out_of_the_root_is_refused_with_a_way_out() {
     let tar = || Tar::new().file("lib/x", b"1").file("top/a", b"2");
     for tar in [tar().link("top/l", "../lib/x"), tar().hard_link("top/l", "lib/x")] {

@@ -51,6 +51,15 @@ pub(super) struct RoleCommon {
     memos: RefCell<Memos>,
 }
 
+/// The hosts of a role that have one [`RoleCommon`].
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct SharedBy<'a> {
+    prefix: String,
+    processor: Processor,
+    /// A host with values of its own.
+    special: Option<&'a HostName>,
+}
+
 /// Results that were evaluated for other instances.
 #[derive(Default)]
 struct Memos {
@@ -80,7 +89,7 @@ pub(super) fn all<'a>(
         let mut special: BTreeSet<&HostName> = role.overrides.keys().collect();
         special.extend(role.own_folders.keys());
         special.extend(role.free.iter().filter_map(|entry| entry.host.as_ref()));
-        let mut commons: BTreeMap<(String, Processor, Option<&HostName>), Option<Rc<RoleCommon>>> = BTreeMap::new();
+        let mut commons: BTreeMap<SharedBy<'_>, Option<Rc<RoleCommon>>> = BTreeMap::new();
         for place in &role.hosts {
             let Some(host) = cluster.hosts.get(&place.value) else { continue };
             let prefix = prefix(cluster, host);
@@ -94,10 +103,11 @@ pub(super) fn all<'a>(
                 .or_insert_with(|| SharedValue::new(&context::host(host, &prefix)))
                 .clone();
             let special = special.get(&place.value).copied();
-            let common = commons.entry((prefix, host.processor, special)).or_insert_with_key(|(prefix, ..)| {
-                number += 1;
-                RoleCommon::of(declaration, number, role, module, host, prefix, mistakes).map(Rc::new)
-            });
+            let common =
+                commons.entry(SharedBy { prefix, processor: host.processor, special }).or_insert_with_key(|key| {
+                    number += 1;
+                    RoleCommon::of(declaration, number, role, module, host, &key.prefix, mistakes).map(Rc::new)
+                });
             let Some(common) = common.clone() else { continue };
             let draft = InstanceDraft {
                 id: InstanceId::new(role.id.clone(), place.value.clone()),

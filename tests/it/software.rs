@@ -48,7 +48,9 @@ impl Controller {
 
     /// Puts an archive with these files into `install/`. Each file holds the archive's name.
     fn download(&self, archive: &str, files: &[&str]) {
-        files.iter().for_each(|file| self.write(&format!("{archive}.files/{file}"), archive));
+        for file in files {
+            self.write(&format!("{archive}.files/{file}"), archive);
+        }
         self.write("install/.keep", "");
         let mut tar = Command::new("tar");
         tar.args(["-cf", &format!("install/{archive}"), "-C", &format!("{archive}.files")]).args(files);

@@ -37,7 +37,7 @@ async fn check(releases: Releases) {
         let is_plugin = versions.contains('/');
         match versions.split('/').collect::<Vec<_>>()[..] {
             [own, plugin, version] => {
-                controller.declare(&format!("tool \"{own}\" {{ plugin \"{plugin}\" \"{version}\"; }}"), processor)
+                controller.declare(&format!("tool \"{own}\" {{ plugin \"{plugin}\" \"{version}\"; }}"), processor);
             }
             _ => controller.declare(&format!("tool \"{versions}\""), processor),
         }

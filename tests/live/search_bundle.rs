@@ -81,7 +81,11 @@ fn converges(lab: &Lab, cluster: &str) {
     lab.esapply(&[]).expect(0);
     lab.esplan(&["--detailed-exitcode"]).expect(0);
     let java = fs::read_link(format!("/proc/{}/exe", lab.pid("opensearch-data", "node2"))).expect("a program");
-    assert!(java.ends_with("jdk/bin/java") && java.to_string_lossy().contains("/software/opensearch-"), "{java:?}");
+    assert!(
+        java.ends_with("jdk/bin/java") && java.to_string_lossy().contains("/software/opensearch-"),
+        "{}",
+        java.display()
+    );
     let conf = lab.prefix("node2").join("conf/opensearch-data/current");
     assert!(conf.join("opensearch-observability/observability.yml").is_file());
 }

@@ -44,7 +44,9 @@ fn relative_path() -> Kind<String, Scope> {
 pub(super) fn add_part_names(module: &Node<'_>, scope: &mut Scope) {
     let has_parts = |artifact: &Node<'_>| artifact.children().iter().any(|node| node.name() == "part");
     if module.children().iter().any(|node| node.name() == "artifact" && has_parts(node)) {
-        names::PARTS.iter().for_each(|name| scope.add_name((*name).to_owned()));
+        for name in names::PARTS {
+            scope.add_name((*name).to_owned());
+        }
     }
 }
 

@@ -63,7 +63,7 @@ async fn a_plan_looks_at_the_upper_levels_of_large_software_and_verify_at_all() 
     lab.prepare(&[], &[]).await.expect("prepared");
     lab.run(Op::Fetch { host: Arc::clone(&lab.host), software: Arc::clone(&large) }).await.expect("fetched");
     let assemble = async || {
-        lab.run(Op::Assemble { host: Arc::clone(&lab.host), software: Arc::clone(&large) }).await.expect("assembled")
+        lab.run(Op::Assemble { host: Arc::clone(&lab.host), software: Arc::clone(&large) }).await.expect("assembled");
     };
     let write = |path: &str| std::fs::write(lab.path("software").join(&large.folder).join(path), "x").expect("written");
     let seen = async |verify| lab.look(&[], verify).await.software[&large.folder].clone();

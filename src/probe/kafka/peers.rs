@@ -48,7 +48,7 @@ impl BrokerPeers<'_> {
                 match tokio::time::timeout(OPEN_WITHIN, self.log_in(target, port, &way)).await {
                     Ok(Ok(stream)) => return Ok(stream),
                     Ok(Err(error)) => {
-                        failure = ProbeError::Request(format!("{}: {}", instance.id, way.explained(error)))
+                        failure = ProbeError::Request(format!("{}: {}", instance.id, way.explained(error)));
                     }
                     Err(_) => failure = ProbeError::Request(format!("{} does not answer", instance.id)),
                 }

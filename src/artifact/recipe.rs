@@ -174,8 +174,7 @@ impl Recipe {
 impl RecipeSubject<'_> {
     /// `version`, `processor`, `plugin.name` and `plugin.version`. The artifact's own version goes through `version-map`.
     fn context(&self, source: &ArtifactSource) -> serde_json::Value {
-        let is_ours = |(name, _): &(&String, &String)| Processor::named(name) == Some(self.processor);
-        let processor = source.processor_map.iter().find(is_ours).map_or(self.processor.as_str(), |(_, theirs)| theirs);
+        let processor = source.name_of(self.processor);
         let map = &source.version_map;
         let mapped = |version: &Version| {
             let same = |known: &&String| Version::parse(known).is_ok_and(|known| known == *version);

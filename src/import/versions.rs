@@ -1,7 +1,9 @@
 //! The section `versions`, from the names of the archives in `install/`.
 
 use super::role::ImportedRole;
-use crate::model::{Module, SourceKind, Version};
+use crate::expr;
+use crate::model::{Module, Processor, SourceKind, Version};
+use serde_json::json;
 use std::sync::Arc;
 
 /// What is known about the versions of all modules, in their order.
@@ -106,10 +108,12 @@ impl<'m> ImportedVersions<'m> {
 /// The version in the name of an archive, if it is one of the module's.
 fn version_of_archive(module: &Module, archive: &str) -> Option<Version> {
     let sources = module.artifact.iter().flat_map(|artifact| &artifact.sources);
-    let versions = sources.filter_map(|source| {
+    let on_each_processor = sources.flat_map(|source| Processor::NAMES.map(|(_, processor)| (source, processor)));
+    let versions = on_each_processor.filter_map(|(source, processor)| {
         let SourceKind::File { name } = &source.kind else { return None };
         let (before, after) = name.0.value.split_once("{{ version }}")?;
-        let theirs = archive.strip_prefix(before)?.strip_suffix(after)?;
+        let render = |part: &str| expr::render(part, &json!({ "processor": source.name_of(processor) })).ok();
+        let theirs = archive.strip_prefix(&render(before)?)?.strip_suffix(&render(after)?)?;
         let mapped = source.version_map.iter().find(|(_, known)| *known == theirs);
         Version::parse(mapped.map_or(theirs, |(ours, _)| ours)).ok()
     });

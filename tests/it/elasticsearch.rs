@@ -21,14 +21,14 @@ fn file(instance: &Instance, path: &str) -> String {
 }
 
 #[test]
-fn it_runs_with_the_declared_jdk_unless_that_is_too_old() {
+fn it_runs_with_the_declared_jdk_before_8_0_or_on_request() {
     let java = |versions: &str, role| {
         let instance = instance(versions, role);
         instance.process.env.get("ES_JAVA_HOME").is_some_and(|home| home.contains("/jdk-"))
     };
     assert!(java("jdk \"11.0.13\"; elasticsearch \"7.10.2\";", ""));
-    assert!(java("jdk \"17.0.9\"; elasticsearch \"8.19.0\";", ""), "17 is enough for 8.x");
-    assert!(java("jdk \"25.0.2\"; elasticsearch \"9.2.0\";", ""));
+    assert!(java("jdk \"17.0.9\"; elasticsearch \"8.19.0\";", "bundled-jdk #false"), "17 is enough for 8.x");
+    assert!(!java("jdk \"25.0.2\"; elasticsearch \"9.2.0\";", ""));
     assert!(!java("jdk \"17.0.9\"; elasticsearch \"9.2.0\";", ""), "9.x needs 21");
     assert!(!java("elasticsearch \"9.2.0\";", ""), "no JDK has to be declared");
     assert!(!java("jdk \"25.0.2\"; elasticsearch \"9.2.0\";", "bundled-jdk #true"));

@@ -7,6 +7,7 @@ use super::texts::{Expr, Template};
 use crate::config::read::report::duplicate;
 use crate::config::read::{Kind, Node, Part, arg, child, flag, kinds_of, map, node, older, parts, prop, span, text};
 use crate::diag::Span;
+use crate::primitives::Processor;
 use indexmap::IndexMap;
 
 node! {
@@ -108,6 +109,14 @@ node! {
             child("version-map", map("OURS", text()).about("The source's version.")).many().flatten(),
         /// Place in the module's file.
         span: Span = span(),
+    }
+}
+
+impl ArtifactSource {
+    /// What `processor` is in its templates.
+    pub fn name_of(&self, processor: Processor) -> &str {
+        let own = self.processor_map.iter().find(|(ours, _)| Processor::named(ours) == Some(processor));
+        own.map_or(processor.as_str(), |(_, theirs)| theirs)
     }
 }
 

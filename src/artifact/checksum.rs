@@ -89,6 +89,7 @@ fn hash<H: Digest>(path: &Path) -> io::Result<String> {
 /// The checksum in a checksum file: its first word, with or without a name after it; or what follows `NAME:` or `NAME =`,
 /// which may be written in groups of digits on several lines.
 pub(super) fn published(text: &str, algorithm: Algorithm) -> Option<String> {
+    let text = text.trim_start_matches('\u{feff}');
     let first = text.split_whitespace().next().map(str::to_owned);
     let after_name = text.split_once([':', '=']).map(|(_, digits)| digits.split_whitespace().collect());
     let is_checksum = |word: &String| word.len() == algorithm.digits() && word.bytes().all(|b| b.is_ascii_hexdigit());
@@ -130,7 +131,13 @@ mod tests {
         let digits = "0123456789ABCDEF".repeat(8);
         let groups: Vec<&str> = (0..16).map(|at| &digits[at * 8..at * 8 + 8]).collect();
         let grouped = format!("a.tgz: {}\n           {}\n", groups[..8].join(" "), groups[8..].join(" "));
-        let texts = [digits.clone(), format!("{digits}  a.tgz\n"), grouped, format!("SHA512 (a.tgz) = {digits}\n")];
+        let texts = [
+            digits.clone(),
+            format!("\u{feff}{digits}\r\n"),
+            format!("{digits}  a.tgz\n"),
+            grouped,
+            format!("SHA512 (a.tgz) = {digits}\n"),
+        ];
         for text in texts {
             assert_eq!(published(&text, Algorithm::Sha512), Some(digits.to_lowercase()), "{text}");
         }

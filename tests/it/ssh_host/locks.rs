@@ -1,6 +1,6 @@
 //! The lock of a host over a connection that breaks.
 
-use super::server::{HANG, Server, thaw};
+use super::server::{HANG, Server};
 use es_cluster::host::{Claim, FailureKind, Host as _};
 use es_cluster::model::Bundle;
 use es_cluster::model::HostName;
@@ -52,21 +52,22 @@ async fn a_lock_is_taken_again_after_a_cut_unless_another_run_had_it() {
 }
 
 /// A controller dies without a message: its end of the connection is gone, or sends nothing more.
-#[tokio::test(flavor = "multi_thread")]
-async fn a_dead_controller_frees_its_lock() {
+#[test]
+fn a_dead_controller_frees_its_lock() {
     let server = Server::start();
-    let prefix = server.at("prefix").display().to_string();
-    let two = machine(&server);
-    for frozen in [false, true] {
-        let guard = machine(&server).lock(&prefix, &claim("one@a pid 1")).await.unwrap();
-        let stopped = if frozen { server.freeze() } else { Vec::new() };
-        if frozen {
-            std::mem::forget(guard);
-        } else {
-            drop(guard);
-        }
-        // The second controller has a connection of its own, which a frozen server process does not delay.
-        until("the free lock", BETWEEN_ATTEMPTS, async || two.lock(&prefix, &claim("two@b pid 2")).await.is_ok()).await;
-        thaw(&stopped);
+    // Such a runtime stands still outside `block_on`, so its controller sends no heartbeat and can't take the lock again.
+    let runtime = || tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+    for is_silent in [false, true] {
+        let prefix = server.at(&format!("prefix-{is_silent}")).display().to_string();
+        let first = runtime();
+        let guard = first.block_on(async { machine(&server).lock(&prefix, &claim("one@a pid 1")).await }).unwrap();
+        let silent_controller = is_silent.then_some((guard, first));
+        runtime().block_on(async {
+            let two = machine(&server);
+            let is_free = async || two.lock(&prefix, &claim("two@b pid 2")).await.is_ok();
+            assert!(!is_silent || !is_free().await, "the host waits for heartbeats");
+            until("the free lock", BETWEEN_ATTEMPTS, is_free).await;
+        });
+        drop(silent_controller);
     }
 }

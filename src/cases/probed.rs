@@ -49,6 +49,17 @@ impl CaseProbes<'_> {
         self.verdict("the rule", &question, expected, coverage).await
     }
 
+    pub(super) async fn rule_together(
+        &self,
+        rule: &Name,
+        others: Vec<InstanceId>,
+        expected: &ExpectedVerdict,
+        coverage: &mut Coverage<'_>,
+    ) -> Unmet {
+        let instances = std::iter::once(self.instance.id.clone()).chain(others).collect();
+        self.verdict("the rule", &Question::SafeTogether { instances, rule: rule.clone() }, expected, coverage).await
+    }
+
     async fn verdict(
         &self,
         what: &str,

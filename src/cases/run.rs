@@ -166,6 +166,10 @@ impl<'a> CaseRun<'a> {
                 Some(step) => self.step(world, step, verdict, coverage),
                 None => probes()?.rule(name, verdict, coverage).await,
             },
+            Expected::RuleTogether(name, others, verdict) => {
+                let others = others.iter().map(|other| world.named(other).cloned()).collect::<Result<_, _>>()?;
+                probes()?.rule_together(name, others, verdict, coverage).await
+            }
             Expected::Leads(leads) => probes()?.leads(*leads).await,
             Expected::Reads(setting, value) => probes()?.reads(setting, value).await,
             Expected::Writes { setting, value, request, verdict } => {
@@ -245,9 +249,13 @@ impl<'a> CaseRun<'a> {
 impl CaseWorld {
     /// The instance that an expectation is about.
     fn subject(&self, expectation: &Expectation) -> Result<&InstanceId, String> {
-        let Some(name) = &expectation.on else {
-            return self.own_instances.first().ok_or_else(|| "the case has no role of the module".to_owned());
-        };
+        match &expectation.on {
+            Some(name) => self.named(name),
+            None => self.own_instances.first().ok_or_else(|| "the case has no role of the module".to_owned()),
+        }
+    }
+
+    fn named(&self, name: &Spanned<String>) -> Result<&InstanceId, String> {
         // The files of a client show what the module exports to it.
         let mut instances = self.own_instances.iter().chain(self.platform.declared.keys());
         instances.find(|id| is_named(id, name)).ok_or_else(|| format!("`{}` names no instance of the case", name.value))

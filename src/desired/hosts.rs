@@ -51,6 +51,7 @@ pub(super) fn all(
             prefix: draft::prefix(cluster, host),
             user: cluster.user.clone(),
             processor: host.processor,
+            zone: host.zone.clone(),
             software,
             supervisor,
             units: systemd::units(cluster, name),

@@ -162,6 +162,8 @@ pub struct DesiredHost {
     pub user: Option<String>,
     /// The declared processor, which its software is for.
     pub processor: Processor,
+    /// The zone that it is in.
+    pub zone: Option<Name>,
     /// Software by folder name.
     pub software: BTreeMap<String, Arc<Software>>,
     /// The supervisor of its processes.

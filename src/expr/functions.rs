@@ -5,7 +5,6 @@ use crate::primitives::{Digest, Version};
 use core::net::{IpAddr, Ipv6Addr};
 use minijinja::value::{Serde, ValueKind};
 use minijinja::{Environment, Error, ErrorKind, State, Value};
-use std::collections::BTreeSet;
 
 /// The name in a context that asks for pieces. No template can write it.
 pub(super) const ASKS_FOR_PIECES: &str = "$pieces";
@@ -19,7 +18,6 @@ pub(super) fn add_to(engine: &mut Environment<'_>) {
     engine.add_function("version_below", version_below);
     engine.add_function("version_starts", version_starts);
     engine.add_function("loopback", loopback);
-    engine.add_function("only_copies", only_copies);
     engine.add_test("version_at_least", version_at_least);
     engine.add_test("version_below", version_below);
     engine.add_test("version_starts", version_starts);
@@ -75,26 +73,6 @@ pub fn url_host(address: &str) -> String {
 /// Whether a list has an element. It is the reverse of `in`, for `selectattr`.
 fn containing(list: &Value, element: &Value) -> Result<bool, Error> {
     Ok(list.try_iter()?.any(|one| one == *element))
-}
-
-/// The rows at `name` without a copy elsewhere: no row at another place has the same keys. Rows without a place do not
-/// count.
-fn only_copies(state: &State, rows: &Value, keys: &Value, place: &str, name: &str) -> Result<Value, Error> {
-    let keys: Vec<Value> = keys.try_iter()?.collect();
-    let keys: Vec<&str> = keys.iter().filter_map(Value::as_str).collect();
-    let mut elsewhere = BTreeSet::new();
-    let mut here = Vec::new();
-    for row in rows.try_iter()? {
-        state.consume_fuel(1 + keys.len() as u64)?;
-        let id = keys.iter().map(|key| field(&row, key)).collect::<Result<Vec<_>, _>>()?;
-        let at = field(&row, place)?;
-        match at.as_str() {
-            Some(at) if at == name => here.push((id, row)),
-            Some(at) if !at.is_empty() => drop(elsewhere.insert(id)),
-            _ => {}
-        }
-    }
-    Ok(here.into_iter().filter(|(id, _)| !elsewhere.contains(id)).map(|(_, row)| row).collect())
 }
 
 pub(super) fn field(row: &Value, key: &str) -> Result<Value, Error> {

@@ -3,12 +3,14 @@
 use super::functions::{field, text, url_host};
 use minijinja::value::ValueKind;
 use minijinja::{Environment, Error, ErrorKind, State, Value};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Registers them.
 pub(super) fn add_to(engine: &mut Environment<'_>) {
     engine.add_function("none_of", none_of);
     engine.add_function("rows_at", rows_at);
+    engine.add_function("only_copies", only_copies);
+    engine.add_function("rows_losing", rows_losing);
     engine.add_function("moved_away", moved_away);
     engine.add_function("addresses", addresses);
     engine.add_filter("flatten", flatten);
@@ -85,6 +87,54 @@ fn rows_at(state: &State, rows: &Value, place: &str, name: &Value) -> Result<Val
             _ => at == *name,
         };
         if here {
+            found.push(row);
+        }
+    }
+    Ok(Value::from(found))
+}
+
+/// One name, or a list of them.
+fn names_in(names: &Value) -> Result<BTreeSet<Value>, Error> {
+    if names.kind() == ValueKind::String { Ok(BTreeSet::from([names.clone()])) } else { Ok(items_of(names)?.collect()) }
+}
+
+/// The rows at one of `names` without a copy elsewhere: no row at another place has the same keys. Rows without a place do
+/// not count.
+fn only_copies(state: &State, rows: &Value, keys: &Value, place: &str, names: &Value) -> Result<Value, Error> {
+    let keys: Vec<Value> = keys.try_iter()?.collect();
+    let keys: Vec<&str> = keys.iter().filter_map(Value::as_str).collect();
+    let names = names_in(names)?;
+    let mut elsewhere = BTreeSet::new();
+    let mut here = Vec::new();
+    for row in rows.try_iter()? {
+        state.consume_fuel(1 + keys.len() as u64)?;
+        let id = keys.iter().map(|key| field(&row, key)).collect::<Result<Vec<_>, _>>()?;
+        let at = field(&row, place)?;
+        if names.contains(&at) {
+            here.push((id, row));
+        } else if at.as_str().is_some_and(|at| !at.is_empty()) {
+            elsewhere.insert(id);
+        }
+    }
+    Ok(here.into_iter().filter(|(id, _)| !elsewhere.contains(id)).map(|(_, row)| row).collect())
+}
+
+/// The rows that lose too much with `names`: all of their list `place`, or more of it than their field `spare` allows.
+fn rows_losing(state: &State, rows: &Value, place: &str, names: &Value, spare: Option<&str>) -> Result<Value, Error> {
+    let names = names_in(names)?;
+    let mut found = Vec::new();
+    for row in items_of(rows)? {
+        state.consume_fuel(1)?;
+        let (mut lost, mut kept) = (0_i64, 0_i64);
+        for one in items_of(&field(&row, place)?)? {
+            *(if names.contains(&one) { &mut lost } else { &mut kept }) += 1;
+        }
+        let loses_too_much = match spare {
+            _ if lost == 0 => false,
+            Some(spare) => lost > i64::try_from(field(&row, spare)?)?,
+            None => kept == 0,
+        };
+        if loses_too_much {
             found.push(row);
         }
     }

@@ -259,6 +259,8 @@ pub enum Question {
     Service { service: ServiceName, gate: GateKind, members: Vec<InstanceId>, unhealthy: BTreeSet<InstanceId> },
     /// Whether this rule allows to stop the instance.
     Safe { instance: InstanceId, rule: Name },
+    /// Whether this rule allows to stop these instances of one service at the same time.
+    SafeTogether { instances: Vec<InstanceId>, rule: Name },
     /// Whether a rule holds that a phase needs before it begins, with the instances that are up.
     Before { service: ServiceName, phase: Name, rule: Name, members: Vec<InstanceId> },
     /// Whether the instance goes last (the leader).

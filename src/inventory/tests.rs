@@ -16,6 +16,7 @@ fn host() -> DesiredHost {
         prefix: "/p".to_owned(),
         user: None,
         processor: crate::model::Processor::default(),
+        zone: None,
         software: BTreeMap::new(),
         supervisor: Supervisor::Supervisord(Supervisord {
             command: Vec::new(),

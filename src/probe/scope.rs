@@ -154,6 +154,7 @@ impl<'a> ProbeScope<'a> {
         names.insert("members".to_owned(), members.into());
         names.insert("now".to_owned(), self.source.now().into());
         names.entry("as_declared").or_insert(true.into());
+        names.entry("stops_with").or_insert(Value::Array(Vec::new()));
         instance.context.with(&Value::Object(names))
     }
 

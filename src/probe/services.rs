@@ -9,7 +9,7 @@ use crate::desired::{DesiredService, Instance, Platform};
 use crate::host::{HookTime, Question, Services};
 use crate::inventory::{Verdict, printable};
 use crate::model::{
-    Gate, Hook, InstanceId, Name, ProbeOn, ServiceName, ServiceSetting, StatusLine, ValueProbe, Version,
+    Gate, Hook, InstanceId, Name, ProbeOn, SafetyRule, ServiceName, ServiceSetting, StatusLine, ValueProbe, Version,
 };
 use crate::plan::GateKind;
 use async_trait::async_trait;
@@ -162,19 +162,17 @@ impl Prober {
         }
     }
 
-    async fn safe(&self, id: &InstanceId, rule: &Name) -> Result<Verdict, String> {
-        let (instance, mut scope) = self.scope_of(id)?;
-        scope.needs_success = true;
-        let drain_rules = instance.module.drain.iter().flat_map(|drain| &drain.rules);
-        let mut rules = instance.module.safe_to_stop.iter().chain(drain_rules);
-        let declared = rules.find(|candidate| candidate.name == *rule);
-        let declared = declared.ok_or_else(|| format!("module {} has no rule `{rule}`", instance.module.name.value))?;
-        let applies = declared.when.as_ref().map_or(Ok(true), |when| instance.context.eval_bool(&when.0));
-        let applies = applies.map_err(|error| format!("`when` of the rule `{rule}`: {error}"))?;
-        if !applies || !instance.is_probed_by(&declared.probe) {
-            return Ok(judge::holds("the rule is not about this instance"));
+    /// Whether a rule allows to stop these instances at the same time. It is judged once, for the first one that it is about.
+    async fn safe(&self, ids: &[InstanceId], rule: &Name) -> Result<Verdict, String> {
+        for id in ids {
+            let (instance, mut scope) = self.scope_of(id)?;
+            let Some(declared) = stop_rule_about(instance, rule)? else { continue };
+            let others = ids.iter().filter(|other| *other != id).map(ToString::to_string);
+            scope.names.insert("stops_with".to_owned(), others.collect());
+            scope.needs_success = true;
+            return Ok(scope.judge(&declared.probe).await.verdict);
         }
-        Ok(scope.judge(&declared.probe).await.verdict)
+        Ok(judge::holds("the rule is not about this instance"))
     }
 
     async fn before(
@@ -207,7 +205,8 @@ impl Services for Prober {
             Question::Service { service, gate, members, unhealthy } => {
                 self.service_gate(service, *gate, members, unhealthy).await
             }
-            Question::Safe { instance, rule } => self.safe(instance, rule).await,
+            Question::Safe { instance, rule } => self.safe(std::slice::from_ref(instance), rule).await,
+            Question::SafeTogether { instances, rule } => self.safe(instances, rule).await,
             Question::Before { service, phase, rule, members } => self.before(service, phase, rule, members).await,
             Question::GoesLast(id) => self.goes_last(id).await,
         };
@@ -313,6 +312,17 @@ impl Services for Prober {
         let lines = service.module.status.iter().filter(is_shown).map(|line| status_line(&scope, line));
         futures::future::join_all(lines).await
     }
+}
+
+/// A rule of `safe-to-stop` or of `drain`; `None` if it is not about this instance.
+fn stop_rule_about<'a>(instance: &'a Instance, name: &Name) -> Result<Option<&'a SafetyRule>, String> {
+    let module = &instance.module;
+    let mut rules = module.safe_to_stop.iter().chain(module.drain.iter().flat_map(|drain| &drain.rules));
+    let rule = rules.find(|rule| rule.name == *name);
+    let rule = rule.ok_or_else(|| format!("module {} has no rule `{name}`", module.name.value))?;
+    let applies = rule.when.as_ref().map_or(Ok(true), |when| instance.context.eval_bool(&when.0));
+    let applies = applies.map_err(|error| format!("`when` of the rule `{name}`: {error}"))?;
+    Ok((applies && instance.is_probed_by(&rule.probe)).then_some(rule))
 }
 
 fn own_setting<'a>(instance: &'a Instance, setting: &Name) -> Result<&'a ServiceSetting, String> {

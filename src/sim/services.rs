@@ -48,10 +48,15 @@ impl Services for SimServices {
             Question::Service { service, members, unhealthy, .. } => {
                 verdict(world.healthy(service, members, unhealthy))
             }
-            Question::Safe { rule, .. } if world.faults.never_safe.contains(rule) => {
+            Question::Safe { rule, .. } | Question::SafeTogether { rule, .. }
+                if world.faults.never_safe.contains(rule) =>
+            {
                 verdict(Err(format!("{rule} never holds")))
             }
             Question::Safe { instance, .. } => verdict(world.safe_to_stop(instance)),
+            Question::SafeTogether { instances, .. } => {
+                verdict(instances.iter().try_for_each(|instance| world.safe_to_stop(instance)))
+            }
             Question::Before { service, members, .. } => verdict(world.may_begin(service, members)),
             Question::GoesLast(id) if world.leaders().contains(id) => verdict(Ok(())),
             Question::GoesLast(id) => verdict(Err(format!("{id} does not lead"))),

@@ -6,11 +6,11 @@ use std::process::Command;
 
 /// The module that is tested, the file below `modules`, a text in it, and what takes its place.
 const MISTAKES: &[[&str; 4]] = &[
-    ["kafka", "fragments/kafka-rollout.kdl", "body.brokers | length >= service.expected", "body.brokers | length > 0"],
-    ["kafka", "fragments/kafka-rollout.kdl", "selectattr('spare', 'lt', 1)", "selectattr('spare', 'lt', 0)"],
+    ["kafka", "fragments/kafka-gates.kdl", "body.brokers | length >= service.expected", "body.brokers | length > 0"],
+    ["kafka", "fragments/kafka-rollout.kdl", "stopping_ids, 'spare')", "stopping_ids)"],
     ["kafka", "fragments/kafka-rollout.kdl", "kafka spare=#true", "kafka"],
     ["kafka", "fragments/kafka-upgrade.kdl", "quorum_ids + leaving", "quorum_ids"],
-    ["kafka", "fragments/kafka-rollout.kdl", "awake == body.quorum.voters | length", "awake > 1"],
+    ["kafka", "fragments/kafka-gates.kdl", "awake == body.quorum.voters | length", "awake > 1"],
     ["kafka", "kafka/server.properties", "log.retention.ms={{ retention or -1 }}", "log.retention.ms={{ retention }}"],
     ["kafka", "fragments/kafka-listeners.kdl", "row.client_auth == 'required'", "row.client_auth == 'none'"],
     ["zookeeper", "zookeeper.kdl", "until=\"leaders == 1\"", "until=\"leaders >= 1\""],
@@ -21,7 +21,7 @@ const MISTAKES: &[[&str; 4]] = &[
         "{{ member.quorum_port }}:{{ member.election_port }}",
         "{{ member.election_port }}:{{ member.quorum_port }}",
     ],
-    ["opensearch", "fragments/search-rollout.kdl", "not body.timed_out and ", ""],
+    ["opensearch", "fragments/search-gates.kdl", "not body.timed_out and ", ""],
     ["opensearch", "fragments/search-rollout.kdl", "only_copies_here + only_copies_of_others", "only_copies_here"],
     ["opensearch", "fragments/search-rollout.kdl", "'state', 'equalto', 'STARTED'", "'state', 'ne', 'UNASSIGNED'"],
     ["opensearch", "fragments/search.kdl", "when=\"https or certificate\"", "when=\"https\""],

@@ -53,6 +53,8 @@ pub enum Expected {
     Gate(CaseGate, ExpectedVerdict),
     /// A rule of `safe-to-stop`, `drain`, a phase or `upgrade`, or a named `refuse` or `warn`.
     Rule(Name, ExpectedVerdict),
+    /// A rule of `safe-to-stop`, for the instance together with these others.
+    RuleTogether(Name, Vec<Spanned<String>>, ExpectedVerdict),
     /// Whether the instance changes last.
     Leads(bool),
     /// The value that a setting is read as.
@@ -114,7 +116,9 @@ pub(super) fn expectations() -> Part<Vec<Expectation>, CaseScope> {
         /// Its name.
         rule = arg("NAME", name()).needed(),
         verdict = verdict(),
-        => Expected::Rule(rule, verdict)
+        /// Instances that stop at the same time, for a rule of `safe-to-stop`.
+        others = values_of("stops-with", arg("TARGET", target()).about("One of them.")),
+        => if others.is_empty() { Expected::Rule(rule, verdict) } else { Expected::RuleTogether(rule, others, verdict) }
     };
     let reads = parts! { setting = setting(), value = setting_json(), => Expected::Reads(setting, value) };
     let writes = parts! {

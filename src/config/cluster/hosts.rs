@@ -5,10 +5,10 @@ use crate::config::read::range::{self, MOST_HOSTS};
 use crate::config::read::report::{duplicate, quoted, shown};
 use crate::config::read::values::{ExpectedValue, FromKdl};
 use crate::config::read::{
-    Cx, Part, any_child, child, node, node_name, of, one_of, parts, path, prop, props, span, text,
+    Cx, Part, any_child, child, name, node, node_name, of, one_of, parts, path, prop, props, span, text,
 };
 use crate::diag::{Code, Diag, Span, Spanned};
-use crate::primitives::{HostName, Processor};
+use crate::primitives::{HostName, Name, Processor};
 use core::net::IpAddr;
 use indexmap::IndexMap;
 
@@ -28,6 +28,8 @@ node! {
             prop("transport", one_of(&[("ssh", TransportKind::Ssh), ("local", TransportKind::Local)])).or("ssh"),
         /// Its processor, which chooses its software.
         processor: Option<Processor> = prop("processor", one_of(&Processor::NAMES)).optional("that of `cluster`"),
+        /// Its zone: hosts that can fail together, such as a rack or a data centre.
+        zone: Option<Name> = prop("zone", name()).optional("none"),
         /// A label for selectors: `on="label:disk=ssd"`.
         labels: IndexMap<String, String> = labels(),
         /// How to connect to this host. The `ssh` of `cluster`, then `~/.ssh/config`, supply the rest.
@@ -81,6 +83,8 @@ pub struct HostSpec {
     pub prefix: Option<String>,
     /// The processor that its software is for.
     pub processor: Processor,
+    /// The zone that it is in.
+    pub zone: Option<Name>,
     /// Labels for selectors.
     pub labels: IndexMap<String, String>,
     /// The number in its own name (`node7` → 7).
@@ -250,6 +254,7 @@ impl HostNode {
             ssh: self.ssh.as_ref().map(|ssh| ssh.value.clone()).unwrap_or_default(),
             prefix: self.prefix.as_ref().map(|prefix| prefix.value.clone()).or(sandbox),
             processor: self.processor.unwrap_or(cluster.processor),
+            zone: self.zone.clone(),
             labels: self.labels.clone(),
             number: number.or_else(|| range::number_in(name)),
         })

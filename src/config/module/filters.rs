@@ -63,6 +63,7 @@ pub(super) const FUNCTIONS: &[&str] = &[
     "only_copies",
     "range",
     "rows_at",
+    "rows_losing",
     "version_at_least",
     "version_below",
     "version_starts",

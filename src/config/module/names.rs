@@ -6,7 +6,7 @@ pub(super) const INSTANCE: &[&str] =
 
 /// In conditions for an answer.
 pub(super) const ANSWER: &[&str] =
-    &["status", "headers", "text", "body", "kv", "answers", "also", "members", "now", "as_declared"];
+    &["status", "headers", "text", "body", "kv", "answers", "also", "members", "now", "as_declared", "stops_with"];
 
 /// In `connection`: the port that is connected to.
 pub(super) const CONNECTION: &[&str] = &["to_port"];
@@ -123,6 +123,7 @@ pub(super) const NOT_RESERVED: &[&str] = &[
     "files",
     "paths",
     "params",
+    "stops_with",
     PROCESS_USER,
 ];
 

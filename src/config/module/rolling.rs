@@ -47,6 +47,12 @@ node! {
             /// What is counted.
             per: Per = prop("per", one_of(&[("instance", Per::Instance), ("host", Per::Host)])).or("instance"),
         }
+        /// Whether a whole zone may stop at once.
+        "stops-together" {
+            /// The rules of `safe-to-stop` also judge the instances in `stops_with`. So they, and not `max-unavailable`,
+            /// limit a wave of `batch "zone"` or `batch "safe"`.
+            stops_together: bool = arg("BOOL", of()).without_node("#false"),
+        }
         // It is looked up before each batch.
         /// The instance for which one of these holds changes last.
         last: Vec<Probe> = child("last", deciding_probes()).or_empty(),

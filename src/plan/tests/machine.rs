@@ -14,6 +14,7 @@ pub(crate) fn desired_host(at: &str) -> DesiredHost {
         ssh: crate::model::SshOptions::default(),
         user: None,
         processor: crate::model::Processor::default(),
+        zone: None,
         software: BTreeMap::new(),
         supervisor: Supervisor::Supervisord(Supervisord {
             command: vec!["supervise".to_owned()],

@@ -104,6 +104,7 @@ pub(crate) fn module(module: &str) -> Module {
         rolling: Rolling {
             max_unavailable: 1.into(),
             per: Per::Instance,
+            stops_together: false,
             last: vec![],
             before_stop: vec![],
             after_ready: vec![],

@@ -128,6 +128,7 @@ pub(super) fn module() -> Module {
         rolling: Rolling {
             max_unavailable: 1.into(),
             per: Per::Instance,
+            stops_together: false,
             last: Vec::new(),
             before_stop: Vec::new(),
             after_ready: Vec::new(),
@@ -189,6 +190,7 @@ fn host(name: &HostName) -> DesiredHost {
         prefix: "/nowhere".to_owned(),
         user: None,
         processor: crate::model::Processor::default(),
+        zone: None,
         software: BTreeMap::new(),
         supervisor: Supervisor::Systemd,
         units: String::new(),

@@ -83,6 +83,7 @@ impl Lab {
             ssh: SshOptions::default(),
             user: None,
             processor: Processor::default(),
+            zone: None,
             software: BTreeMap::new(),
             supervisor: Supervisor::Supervisord(Supervisord {
                 requirements: Vec::new(),

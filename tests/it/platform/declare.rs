@@ -111,6 +111,7 @@ fn module(index: usize, spec: &ServiceSpec) -> Module {
         rolling: Rolling {
             max_unavailable: spec.max.into(),
             per: if spec.per_host { Per::Host } else { Per::Instance },
+            stops_together: false,
             last: spec.leader.then(|| probe(false)).into_iter().collect(),
             before_stop: if spec.hooks { vec![hook(), call()] } else { vec![] },
             after_ready: if spec.hooks { vec![Hook::Restore { setting: setting() }] } else { vec![] },
@@ -166,6 +167,7 @@ pub(crate) fn bare_module(name: &str) -> Module {
         rolling: Rolling {
             max_unavailable: 1.into(),
             per: Per::Instance,
+            stops_together: false,
             last: vec![],
             before_stop: vec![],
             after_ready: vec![],
@@ -210,6 +212,7 @@ fn desired_host(name: HostName, spec: &Spec) -> DesiredHost {
         ssh: es_cluster::model::SshOptions::default(),
         user: None,
         processor: es_cluster::model::Processor::default(),
+        zone: None,
         software: BTreeMap::new(),
         supervisor: if spec.systemd {
             Supervisor::Systemd

@@ -24,6 +24,7 @@ mod roll;
 mod rollback;
 mod run;
 mod service_health;
+mod serving;
 mod step;
 mod step_error;
 mod step_hosts;

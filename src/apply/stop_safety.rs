@@ -222,46 +222,6 @@ impl InstanceRoll<'_> {
 }
 
 impl Run<'_> {
-    /// The question whether an instance serves, at the version that it runs: the declared one once this run has started
-    /// it.
-    pub(crate) fn serves_running_version(&self, id: &InstanceId) -> Question {
-        if self.state().started.contains(id) {
-            return self.serves_current_generation(id);
-        }
-        let module = self.platform.declared.get(id).map(|instance| &instance.module);
-        let seen = self.observed(&id.host).and_then(|host| host.instances.get(id.role.as_str()));
-        let version = module.zip(seen).and_then(|(module, seen)| seen.version_of(module));
-        Question::Serves { instance: id.clone(), version }
-    }
-
-    fn is_other_of_service(&self, other: &InstanceId, instance: &Instance) -> bool {
-        let other = self.platform.declared.get(other).filter(|other| other.id != instance.id);
-        other.is_some_and(|other| other.service == instance.service)
-    }
-
-    /// The other instances of the service that exist already, or were started in this run.
-    fn others_of_service(&self, instance: &Instance) -> Vec<&Instance> {
-        let exists = |id: &InstanceId| {
-            let Some(host) = self.observed(&id.host) else { return true };
-            let Some(seen) = host.instances.get(id.role.as_str()) else { return false };
-            seen.current.is_some() || seen.process != ProcessObservation::Absent
-        };
-        let ids = self.platform.services.get(&instance.service).map_or(&[][..], |service| &service.instances);
-        let others = ids.iter().filter(|id| **id != instance.id).filter_map(|id| self.platform.declared.get(id));
-        let started = &self.state().started;
-        others.filter(|other| started.contains(&other.id) || exists(&other.id)).collect()
-    }
-
-    /// Those of these instances that do not serve, or that this run has disturbed.
-    async fn down<'i>(&self, instances: &[&'i Instance]) -> BTreeSet<&'i InstanceId> {
-        let services = self.connections.services();
-        let questions: Vec<Question> = instances.iter().map(|one| self.serves_running_version(&one.id)).collect();
-        let verdicts = join_all(questions.iter().map(|question| services.ask(question))).await;
-        let disturbed = self.state().disturbed.clone();
-        let pairs = instances.iter().zip(verdicts);
-        pairs.filter(|(one, verdict)| !verdict.holds || disturbed.contains(&one.id)).map(|(one, _)| &one.id).collect()
-    }
-
     /// Whether an instance has been placed, and neither runs nor has data: a run was lost before its first start.
     fn never_served(&self, id: &InstanceId) -> bool {
         let seen = self.observed(&id.host).and_then(|host| host.instances.get(id.role.as_str()));

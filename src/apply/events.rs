@@ -3,7 +3,7 @@
 use super::failure_report::FailureReport;
 use super::outcome::ApplyOutcome;
 use super::subject::EventSubject;
-use crate::model::{HostName, InstanceId};
+use crate::model::{HostName, InstanceId, Name, ServiceName};
 use crate::plan::{ActionKind, StepId};
 use serde::{Serialize, Serializer};
 use std::time::Duration;
@@ -53,6 +53,18 @@ pub enum EventKind {
     Retrying { subject: EventSubject, why: String, attempt: u32, of: u32 },
     /// The next instance of a batch was chosen.
     Picked { step: StepId, instance: InstanceId, why: String },
+    /// These instances were judged safe to stop together, and their stops begin.
+    Wave { step: StepId, service: ServiceName, zone: Option<Name>, instances: Vec<InstanceId> },
+    /// Only `stopping` instances go in the next wave: for all `of` them `rule` does not hold, and `says` why.
+    Split {
+        step: StepId,
+        service: ServiceName,
+        zone: Option<Name>,
+        stopping: usize,
+        of: usize,
+        rule: String,
+        says: String,
+    },
     /// A step succeeded.
     StepEnded {
         step: StepId,

@@ -11,8 +11,9 @@ use super::subject::EventSubject;
 use crate::desired::Instance;
 use crate::host::{HookTime, Op};
 use crate::inventory::UndoRecord;
-use crate::model::{Expr, Hook, HostName, InstanceId, Name, ServiceName};
+use crate::model::{Expr, Hook, HostName, InstanceId, Name, Probe, ProbeKind, ProbeOn, ServiceName};
 use crate::plan::{Step, StepId};
+use futures::future::join_all;
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -27,7 +28,17 @@ const PAUSE: Duration = Duration::from_millis(500);
 impl Run<'_> {
     /// Runs one list of hooks of an instance.
     pub(crate) async fn hooks(&self, step: &StepId, instance: &Arc<Instance>, when: HookTime) -> Result<(), StepError> {
-        let rolling = &instance.module.rolling;
+        self.hooks_together(step, std::slice::from_ref(instance), when).await
+    }
+
+    /// Runs one list of hooks for instances of one service, hook by hook. What is the same for several is done once.
+    pub(crate) async fn hooks_together(
+        &self,
+        step: &StepId,
+        instances: &[Arc<Instance>],
+        when: HookTime,
+    ) -> Result<(), StepError> {
+        let Some(rolling) = instances.first().map(|first| &first.module.rolling) else { return Ok(()) };
         let hooks = match when {
             HookTime::BeforeStop => &rolling.before_stop,
             HookTime::AfterReady => &rolling.after_ready,
@@ -35,15 +46,38 @@ impl Run<'_> {
         };
         for (index, hook) in hooks.iter().enumerate() {
             match hook {
-                Hook::Set { setting, to, when } if applies(when.as_ref(), instance)? => {
-                    self.set(step, instance, setting, to).await?;
+                Hook::Set { setting, to, when } => {
+                    self.set_for_all(step, &concerned(when.as_ref(), instances)?, setting, to).await?;
                 }
-                Hook::Restore { setting } => self.restore(step, instance, setting).await?,
-                Hook::Call { best_effort, tries, when: condition, .. } if applies(condition.as_ref(), instance)? => {
-                    self.call(instance, when, index, *tries, *best_effort).await?;
+                Hook::Restore { setting } => {
+                    for instance in instances {
+                        self.restore(step, instance, setting).await?;
+                    }
                 }
-                Hook::Set { .. } | Hook::Call { .. } => {}
+                Hook::Call { probe, best_effort, tries, when: condition } => {
+                    let mut callers = concerned(condition.as_ref(), instances)?;
+                    let mut requests = BTreeSet::new();
+                    callers.retain(|one| request_to_service(probe, one).is_none_or(|request| requests.insert(request)));
+                    let calls = callers.into_iter().map(|one| self.call(one, when, index, *tries, *best_effort));
+                    join_all(calls).await.into_iter().collect::<Result<(), _>>()?;
+                }
             }
+        }
+        Ok(())
+    }
+
+    /// Changes a setting once. It stays changed until the last of the instances restores it.
+    async fn set_for_all(
+        &self,
+        step: &StepId,
+        instances: &[&Arc<Instance>],
+        setting: &Name,
+        to: &Value,
+    ) -> Result<(), StepError> {
+        let Some((first, others)) = instances.split_first() else { return Ok(()) };
+        self.set(step, first, setting, to).await?;
+        if let Some(undo) = self.state().undo.get_mut(&(first.service.clone(), setting.clone())) {
+            undo.users.extend(others.iter().map(|other| other.id.clone()));
         }
         Ok(())
     }
@@ -277,6 +311,21 @@ impl Run<'_> {
             attempt += 1;
         }
     }
+}
+
+/// The path and the body of a request that goes to the service as a whole, if the instance alone tells them.
+fn request_to_service(probe: &Probe, instance: &Instance) -> Option<Vec<String>> {
+    let ProbeKind::Http { path, body, .. } = &probe.kind else { return None };
+    if probe.on == ProbeOn::SelfInstance {
+        return None;
+    }
+    std::iter::once(path).chain(body).map(|template| instance.context.render(&template.0).ok()).collect()
+}
+
+/// The instances for which the condition of a hook holds.
+fn concerned<'i>(when: Option<&Expr>, instances: &'i [Arc<Instance>]) -> Result<Vec<&'i Arc<Instance>>, StepError> {
+    let if_concerned = |instance: &'i Arc<Instance>| Ok(applies(when, instance)?.then_some(instance));
+    instances.iter().map(if_concerned).filter_map(Result::transpose).collect()
 }
 
 /// Whether a hook's condition holds for an instance.

@@ -57,7 +57,7 @@ impl Run<'_> {
     }
 
     /// Appends one line. The first action on a host writes the header; all others wait for it.
-    async fn write(&self, host: &HostName, record: &JournalRecord) -> Result<(), StepError> {
+    pub(super) async fn write(&self, host: &HostName, record: &JournalRecord) -> Result<(), StepError> {
         self.journal(host)?.get_or_try_init(|| self.open_journal(host)).await?;
         self.append(host, record).await
     }

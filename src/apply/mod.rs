@@ -2,6 +2,7 @@
 //! instance of a batch is next), and reaches hosts and services only through [`crate::host::Connections`].
 
 mod after_stop;
+mod budget;
 mod cancel;
 mod collect_report;
 mod compared_version;
@@ -29,7 +30,10 @@ mod step;
 mod step_error;
 mod step_hosts;
 mod stop_safety;
+mod stop_together;
 mod subject;
+mod wave;
+mod wave_members;
 
 pub use cancel::Cancel;
 pub use events::{Event, EventKind};

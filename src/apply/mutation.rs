@@ -31,6 +31,8 @@ pub enum Mutation {
     JournalAfterEffect,
     /// Instances are stopped without a safety check.
     SafetyIgnored,
+    /// A wave is taken to be safe because its instances are in one zone.
+    ZonesTrusted,
     /// Hosts are not looked at again.
     StaleIgnored,
     /// The rules before a phase are not checked.

@@ -1,6 +1,6 @@
-//! The one choice that a plan leaves open: which instance is next. An unhealthy one goes first, because no healthy one is
+//! The one choice that a plan leaves open: which instances are next. An unhealthy one goes first, because no healthy one is
 //! stopped meanwhile, and its change may mend it. Leadership moves, so the leader is looked up before each batch. While it
-//! is not known, no instance is stopped.
+//! is not known, no instance is stopped. Zones go by name, and the leader's zone goes last.
 
 use super::events::EventKind;
 use super::gate::Wait;
@@ -8,11 +8,13 @@ use super::mutation::Mutation;
 use super::roll::Halt;
 use super::run::Run;
 use super::step_error::{Cause, StepError};
+use super::stop_together::PartLimits;
 use super::subject::EventSubject;
+use super::wave::NextWave;
 use crate::host::Question;
 use crate::inventory::Verdict;
-use crate::model::{InstanceId, ServiceName};
-use crate::plan::{ActionKind, PickRule, Roll, Step, StepId};
+use crate::model::{InstanceId, Name, ServiceName};
+use crate::plan::{ActionKind, PickRule, Roll, Step, StepId, Together};
 use futures::future::join_all;
 use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
@@ -28,21 +30,29 @@ pub(crate) struct PickStep<'a> {
     pub(crate) budget: u32,
     pub(crate) take: u32,
     pub(crate) except: Option<&'a StepId>,
+    pub(crate) together: Option<&'a Together>,
 }
 
-/// The candidates from which the next batch is taken, and why. Unhealthy ones come first. Of the healthy ones, leaders are
-/// taken only when no other candidate is left, and never together with others.
-fn first_to_go<'a>(
-    left: &[&'a Roll],
-    unhealthy: &BTreeSet<InstanceId>,
-    leaders: &BTreeSet<InstanceId>,
-) -> (Vec<&'a Roll>, &'static str) {
-    let (first, healthy): (Vec<_>, Vec<_>) = left.iter().partition(|roll| unhealthy.contains(&roll.instance));
-    if !first.is_empty() {
-        return (first, "it is unhealthy, so it goes first");
+impl PickStep<'_> {
+    fn zone_of(&self, id: &InstanceId) -> Option<&Name> {
+        self.together?.zone_of(id)
     }
-    let (last, others): (Vec<_>, Vec<_>) = healthy.into_iter().partition(|roll| leaders.contains(&roll.instance));
-    if others.is_empty() { (last, "it leads, so it goes last") } else { (others, "by name") }
+
+    /// The candidates that are in the first zone, by name, that has any. Zones of leaders come after all others.
+    fn of_next_zone<'r>(&self, mut candidates: Vec<&'r Roll>, leaders: &BTreeSet<InstanceId>) -> Vec<&'r Roll> {
+        let led: BTreeSet<&Name> = leaders.iter().filter_map(|leader| self.zone_of(leader)).collect();
+        let zones = candidates.iter().filter_map(|roll| self.zone_of(&roll.instance));
+        if let Some(next) = zones.min_by_key(|zone| (led.contains(zone), *zone)) {
+            candidates.retain(|roll| self.zone_of(&roll.instance) == Some(next));
+        }
+        candidates
+    }
+}
+
+/// The candidates from which the next batch is taken, the preferred ones first, and why.
+struct NextCandidates<'a> {
+    rolls: Vec<&'a Roll>,
+    why: &'static str,
 }
 
 impl Run<'_> {
@@ -64,21 +74,81 @@ impl Run<'_> {
                 Err(trouble) => return Err(self.pick_failed(step, &left, trouble).await),
             };
             let unhealthy = self.unhealthy_of(&left).await;
-            let (next, why) = first_to_go(&left, &unhealthy, &leaders);
-            let batch: Vec<&Roll> = next.into_iter().take(batch_size).collect();
-            for roll in &batch {
-                self.state().rolled.entry(step.id.clone()).or_default().insert(roll.instance.clone());
-                let (step, instance) = (step.id.clone(), roll.instance.clone());
-                self.tell(EventKind::Picked { step, instance, why: why.to_owned() }).await;
-            }
-            let taken: BTreeSet<&InstanceId> = batch.iter().map(|roll| &roll.instance).collect();
-            left.retain(|roll| !taken.contains(&roll.instance));
+            let next = self.first_to_go(pick, &left, &unhealthy, &leaders);
+            let by_rules = pick.together.filter(|together| together.by_rules);
+            let taken = match by_rules {
+                Some(together) => self.take_wave(step, together, &next.rolls, batch_size).await?,
+                None => self.take_batch(step, pick, &next, batch_size).await,
+            };
+            let batch: Vec<&Roll> = left.extract_if(.., |roll| taken.contains(&roll.instance)).collect();
+            self.state().rolled.entry(step.id.clone()).or_default().extend(taken);
             still_to_roll = still_to_roll.saturating_sub(batch.len());
             // The whole batch ends before its first failure ends the step.
-            let results = join_all(batch.into_iter().map(|roll| self.roll(step, roll))).await;
-            results.into_iter().collect::<Result<Vec<()>, Halt>>()?;
+            first_failure(match by_rules {
+                Some(_) => self.roll_wave(step, &batch).await,
+                None => join_all(batch.into_iter().map(|roll| self.roll(step, roll))).await,
+            })?;
         }
         Ok(())
+    }
+
+    /// Unhealthy candidates come first. Of the healthy ones, leaders are taken only when no other candidate is left, and
+    /// never together with others. Only a leader without a vote goes with the last wave: the voters, which appoint the next
+    /// one, all stay up.
+    fn first_to_go<'r>(
+        &self,
+        pick: &PickStep<'_>,
+        left: &[&'r Roll],
+        unhealthy: &BTreeSet<InstanceId>,
+        leaders: &BTreeSet<InstanceId>,
+    ) -> NextCandidates<'r> {
+        let (first, healthy): (Vec<_>, Vec<_>) = left.iter().partition(|roll| unhealthy.contains(&roll.instance));
+        if !first.is_empty() {
+            return NextCandidates {
+                rolls: pick.of_next_zone(first, leaders),
+                why: "it is unhealthy, so it goes first",
+            };
+        }
+        let (last, others): (Vec<_>, Vec<_>) = healthy.into_iter().partition(|roll| leaders.contains(&roll.instance));
+        if others.is_empty() {
+            return NextCandidates { rolls: pick.of_next_zone(last, leaders), why: "it leads, so it goes last" };
+        }
+        let votes = |roll: &&Roll| self.platform.declared.get(&roll.instance).is_some_and(|instance| instance.votes);
+        let may_join = pick.together.is_some_and(|together| together.by_rules) && !last.iter().any(votes);
+        let rolls = if may_join { [others, last].concat() } else { others };
+        NextCandidates { rolls: pick.of_next_zone(rolls, leaders), why: "by name" }
+    }
+
+    /// The first candidates. Each of them is judged alone, before its own stop.
+    async fn take_batch(
+        &self,
+        step: &Step,
+        pick: &PickStep<'_>,
+        next: &NextCandidates<'_>,
+        size: usize,
+    ) -> BTreeSet<InstanceId> {
+        let mut taken = BTreeSet::new();
+        for instance in next.rolls.iter().take(size).map(|roll| &roll.instance) {
+            let zone = pick.zone_of(instance).map_or_else(String::new, |zone| format!("zone {zone}, "));
+            let why = format!("{zone}{}", next.why);
+            self.tell(EventKind::Picked { step: step.id.clone(), instance: instance.clone(), why }).await;
+            taken.insert(instance.clone());
+        }
+        taken
+    }
+
+    /// The candidates that may stop together now, prepared for their stops.
+    async fn take_wave(
+        &self,
+        step: &Step,
+        together: &Together,
+        candidates: &[&Roll],
+        size: usize,
+    ) -> Result<BTreeSet<InstanceId>, Halt> {
+        let zone = candidates.first().and_then(|roll| together.zone_of(&roll.instance));
+        let voters = together.voters.and_then(|voters| usize::try_from(voters).ok()).unwrap_or(size);
+        let next = NextWave { step, candidates, zone, limits: PartLimits { instances: size, voters } };
+        Ok(self.prepare_wave(&next).await?.into_iter().collect())
     }
 
     /// The candidates that were unhealthy before the first change of their service.
@@ -94,7 +164,16 @@ impl Run<'_> {
         if rule == PickRule::ByName || left.len() == 1 || self.mutated(Mutation::LeaderNotLast) {
             return Ok(BTreeSet::new());
         }
-        self.leaders(step, &first.service).await
+        // To ask every member before every batch would take a time that grows with the square of their number.
+        let last_leader = self.state().last_leader.remove(&first.service);
+        let leaders = match last_leader {
+            Some(id) if self.connections.services().ask(&Question::GoesLast(id.clone())).await.holds => [id].into(),
+            _ => self.leaders(step, &first.service).await?,
+        };
+        if let Some(only) = leaders.first().filter(|_| leaders.len() == 1) {
+            self.state().last_leader.insert(first.service.clone(), only.clone());
+        }
+        Ok(leaders)
     }
 
     /// The instances that lead a service. Asks every member, to tell "not this one" from "no answer"; waits until one
@@ -151,4 +230,14 @@ impl Run<'_> {
             None => Halt::Halted,
         }
     }
+}
+
+/// How a batch ends its step. A roll that was only halted must not hide the one that failed.
+fn first_failure(results: Vec<Result<(), Halt>>) -> Result<(), Halt> {
+    let rank = |halt: &Halt| match halt {
+        Halt::Failed(_) => 0,
+        Halt::Stale(_) => 1,
+        Halt::Halted => 2,
+    };
+    results.into_iter().filter_map(Result::err).min_by_key(rank).map_or(Ok(()), Err)
 }

@@ -67,7 +67,7 @@ impl Run<'_> {
         let instance = self.instance(id).ok()?;
         self.plan.steps.iter().find_map(|step| match &step.kind {
             StepKind::Roll(roll) if roll.instance == *id && step.wave == Some(Wave::Recreate) => {
-                Some(InstanceRoll { run: self, step, roll, instance: Arc::clone(&instance) })
+                Some(InstanceRoll { run: self, step, roll, instance: Arc::clone(&instance), wave: None })
             }
             _ => None,
         })

@@ -1,12 +1,14 @@
 //! The actions on one instance, as one unit: all are done, or the instance is rolled back, or the report says how it
 //! was left.
 
+use super::events::EventKind;
 use super::failure_report::FailureReport;
 use super::gate::Wait;
 use super::mutation::Mutation;
 use super::run::Run;
 use super::step_error::{Cause, StepError};
 use super::subject::EventSubject;
+use super::wave_members::{MemberState, WaveMembers};
 use crate::desired::Instance;
 use crate::host::{HookTime, Op};
 use crate::inventory::HoldKind;
@@ -33,12 +35,19 @@ pub(crate) struct InstanceRoll<'a> {
     pub(crate) roll: &'a Roll,
     /// The instance as the step leaves it.
     pub(crate) instance: Arc<Instance>,
+    /// The wave that it stops in, if that was judged and prepared as a whole.
+    pub(crate) wave: Option<&'a WaveMembers>,
 }
 
 impl Run<'_> {
     /// Changes one instance.
     pub(crate) async fn roll(&self, step: &Step, roll: &Roll) -> Result<(), Halt> {
-        let result = self.roll_instance(step, roll).await;
+        self.roll_in(step, roll, None).await
+    }
+
+    /// Changes one instance, alone or in a wave.
+    pub(super) async fn roll_in(&self, step: &Step, roll: &Roll, wave: Option<&WaveMembers>) -> Result<(), Halt> {
+        let result = self.roll_instance(step, roll, wave).await;
         let mut state = self.state();
         state.disturbed.remove(&roll.instance);
         state.stopping.remove(&roll.instance);
@@ -46,7 +55,7 @@ impl Run<'_> {
         result
     }
 
-    async fn roll_instance(&self, step: &Step, roll: &Roll) -> Result<(), Halt> {
+    async fn roll_instance(&self, step: &Step, roll: &Roll, wave: Option<&WaveMembers>) -> Result<(), Halt> {
         let prepared = async {
             let instance = self.instance_of(step, &roll.instance)?;
             self.look(&roll.instance.host).await?;
@@ -55,7 +64,7 @@ impl Run<'_> {
         match prepared.await {
             Ok(instance) => {
                 self.note_unhealthy(roll).await;
-                InstanceRoll { run: self, step, roll, instance }.do_all_actions().await
+                InstanceRoll { run: self, step, roll, instance, wave }.do_all_actions().await
             }
             Err(trouble) => {
                 let subject = EventSubject::Instance(roll.instance.clone());
@@ -79,7 +88,9 @@ impl InstanceRoll<'_> {
     /// Does the actions in their order, until one fails.
     async fn do_all_actions(&self) -> Result<(), Halt> {
         let (mut disturbed, mut soaked) = (false, true);
-        for action in &self.roll.actions {
+        let is_done_by_wave =
+            |action| self.wave.is_some() && matches!(action, &Action::CheckSafe | &Action::BeforeStop);
+        for action in self.roll.actions.iter().filter(|action| !is_done_by_wave(*action)) {
             let halting = self.run.is_halting();
             if halting && !disturbed && commits(action) && !self.run.must_finish(&self.roll.instance) {
                 self.run.put_back_of(&self.step.id, &self.roll.instance).await;
@@ -177,6 +188,9 @@ impl InstanceRoll<'_> {
         if matches!(trouble.cause, Cause::Halted | Cause::Stale(_)) {
             self.run.put_back_of(&self.step.id, &self.roll.instance).await;
             return self.run.halt(self.step, &self.subject(), None, None, trouble).await;
+        }
+        if let Some(wave) = self.wave {
+            wave.set(&self.roll.instance, MemberState::Changing);
         }
         let mut report =
             self.run.failure(self.step, &self.subject(), Some(action.kind()), Some(&self.instance), &trouble).await;
@@ -296,6 +310,7 @@ impl InstanceRoll<'_> {
     }
 
     pub(crate) async fn await_healthy(&self, within: Duration) -> Result<(), StepError> {
+        self.await_wave().await?;
         let twice = self.run.wants_twice(&self.roll.service, GateKind::Healthy);
         let mut wait = Wait { twice, ..self.wait("part of a healthy service", within) };
         if self.has(|action| matches!(action, Action::Withdraw)) {
@@ -303,6 +318,18 @@ impl InstanceRoll<'_> {
             wait.process = None;
         }
         self.run.wait(&wait, &self.healthy_after_change()).await
+    }
+
+    /// Waits until the other instances of its wave serve. If one of them was left down, this one stays as it is: it serves,
+    /// and a further restart would not make the service healthy.
+    async fn await_wave(&self) -> Result<(), StepError> {
+        let Some(wave) = self.wave else { return Ok(()) };
+        wave.set(&self.roll.instance, MemberState::Serves);
+        let Err(left_down) = wave.all_serve().await else { return Ok(()) };
+        let why = format!("{} can't be healthy while {left_down} is down", self.roll.service);
+        let text = format!("it serves, but {why}; the next esapply checks it again");
+        self.run.tell(EventKind::Warned { subject: self.subject(), text }).await;
+        Err(StepError::new(Cause::Halted, why))
     }
 
     async fn soak(&self, for_: Duration) -> Result<(), StepError> {

@@ -51,7 +51,7 @@ pub(crate) struct Run<'a> {
     journals: BTreeMap<HostName, OnceCell<()>>,
     pub(super) locks: Mutex<Vec<(HostName, Arc<dyn LockGuard>)>>,
     state: Mutex<RunState>,
-    /// Only one instance at a time is checked whether it may be stopped, so that two can't both be allowed to.
+    /// Only one instance or wave at a time is checked whether it may be stopped, so that two can't both be allowed to.
     pub(crate) safety: tokio::sync::Mutex<()>,
     /// Only one setting at a time is changed or put back, so that no roll saves the value that another one has set.
     pub(crate) settings: tokio::sync::Mutex<()>,
@@ -80,6 +80,8 @@ pub(crate) struct RunState {
     pub(crate) undo: BTreeMap<(ServiceName, Name), Undo>,
     /// Instances that each `PickNext` step has rolled.
     pub(crate) rolled: BTreeMap<StepId, BTreeSet<InstanceId>>,
+    /// The instance that led each service when that was last asked.
+    pub(crate) last_leader: BTreeMap<ServiceName, InstanceId>,
     /// Instances that were rolled back and are healthy again.
     pub(crate) rolled_back: Vec<InstanceId>,
     /// Hosts whose journals were deleted with everything else.

@@ -25,8 +25,9 @@ impl Run<'_> {
         self.tell(EventKind::StepBegan { step: step.id.clone(), subject: subject.clone() }).await;
         match &step.kind {
             StepKind::Roll(roll) => self.roll(step, roll).await?,
-            StepKind::PickNext { candidates, rule, budget, take, except } => {
-                let pick = PickStep { candidates, rule: *rule, budget: *budget, take: *take, except: except.as_ref() };
+            StepKind::PickNext { candidates, rule, budget, take, except, together } => {
+                let (except, together) = (except.as_ref(), together.as_ref());
+                let pick = PickStep { candidates, rule: *rule, budget: *budget, take: *take, except, together };
                 self.pick_next(step, &pick).await?;
             }
             _ => {

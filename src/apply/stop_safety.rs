@@ -1,6 +1,7 @@
 //! Whether an instance may be stopped now: the module's own rules, the service's budget, and its quorum. A question
 //! without an answer counts as unsafe. An unsafe stop is waited for, and never forced.
 
+use super::budget::already_down;
 use super::gate::Wait;
 use super::mutation::Mutation;
 use super::roll::InstanceRoll;
@@ -9,16 +10,20 @@ use super::step_error::{Cause, StepError};
 use crate::desired::Instance;
 use crate::host::{ProcessState, Question};
 use crate::inventory::{ProcessObservation, Verdict};
-use crate::model::{HostName, InstanceId, Per};
+use crate::model::InstanceId;
 use crate::plan::{Action, Refusal, Wave};
 use futures::future::join_all;
 use std::collections::BTreeSet;
 use std::sync::OnceLock;
 use std::time::Duration;
 
-/// How long an instance may be unsafe to stop before the rollout stops, when the module has no `healthy` gate to take
-/// the limit from.
+/// The limit of a wait for a safe stop, when the module has no `healthy` gate to take it from.
 const WITHIN: Duration = Duration::from_mins(10);
+
+/// How long an instance may be unsafe to stop before the rollout stops.
+pub(super) fn stop_limit(instance: &Instance) -> Duration {
+    instance.module.healthy.as_ref().map_or(WITHIN, |gate| gate.within)
+}
 
 impl InstanceRoll<'_> {
     /// Waits until the instance may be stopped, and reserves its place in the budget.
@@ -27,9 +32,7 @@ impl InstanceRoll<'_> {
         let is_broken = self.is_repaired_with_others() && !self.serves().await;
         let _alone = if is_broken { None } else { Some(self.run.safety.lock().await) };
         if !is_broken && !self.run.mutated(Mutation::SafetyIgnored) {
-            let within = self.instance.module.healthy.as_ref().map_or(WITHIN, |gate| gate.within);
-            let wait = Wait::new(&self.step.id, self.subject(), "safe to stop", within);
-            self.wait_until_safe(&Wait { ends_when_halting: true, ..wait }).await?;
+            self.wait_until_safe(stop_limit(&self.instance), || self.safety()).await?;
         }
         let mut state = self.run.state();
         state.disturbed.insert(self.roll.instance.clone());
@@ -44,10 +47,15 @@ impl InstanceRoll<'_> {
     }
 
     /// Ends early when another member has stopped: no step of this plan would start it, so the plan is stale.
-    async fn wait_until_safe(&self, wait: &Wait<'_>) -> Result<(), StepError> {
+    pub(super) async fn wait_until_safe<F: Future<Output = Verdict>>(
+        &self,
+        within: Duration,
+        judge: impl Fn() -> F,
+    ) -> Result<(), StepError> {
+        let wait = Wait { ends_when_halting: true, ..Wait::new(&self.step.id, self.subject(), "safe to stop", within) };
         let stopped_member = OnceLock::new();
         let is_decided = || async {
-            let verdict = self.safety().await;
+            let verdict = judge().await;
             if !verdict.holds
                 && let Some(id) = self.member_stopped_since_the_plan().await
             {
@@ -56,7 +64,7 @@ impl InstanceRoll<'_> {
             }
             verdict
         };
-        self.run.wait_for(wait, is_decided).await.map_err(|trouble| trouble.gate_as(Cause::Unsafe))?;
+        self.run.wait_for(&wait, is_decided).await.map_err(|trouble| trouble.gate_as(Cause::Unsafe))?;
         let Some(id) = stopped_member.get() else { return Ok(()) };
         Err(StepError::new(Cause::Stale(id.host.clone()), format!("{id} has stopped since the plan was made")))
     }
@@ -197,7 +205,7 @@ impl InstanceRoll<'_> {
         }
         let down = self.run.down(&others).await;
         self.run.check_budget(&self.instance, &down)?;
-        self.run.check_quorum(&self.instance, &others, &down)
+        self.run.check_quorum(&[&self.instance], &others, &down)
     }
 
     /// Whether the instance is stopped only because it leads.
@@ -216,8 +224,22 @@ impl InstanceRoll<'_> {
         }
         let others = run.others_of_service(instance);
         let down = run.down(&others).await;
-        let checked = run.check_quorum(instance, &others, &down).and_then(|()| run.check_budget(instance, &down));
+        let checked = run.check_quorum(&[instance], &others, &down).and_then(|()| self.check_budget_to_go_back(down));
         checked.map_err(|why| StepError::new(Cause::Unsafe, format!("the service still needs it: {why}")))
+    }
+
+    /// The instances of a wave were judged safe to be down together, so they may go back together. That holds only while
+    /// the instances outside it serve as they did.
+    fn check_budget_to_go_back(&self, down: BTreeSet<&InstanceId>) -> Result<(), String> {
+        let is_in_wave = |id: &&InstanceId| self.wave.is_some_and(|wave| wave.has(id));
+        let (of_wave, outside): (BTreeSet<_>, BTreeSet<_>) = down.into_iter().partition(is_in_wave);
+        if !of_wave.is_empty() && outside.iter().any(|id| self.roll.members.contains(id)) {
+            return Err(format!(
+                "its wave was safe to stop while the other instances served{}",
+                already_down(&outside)
+            ));
+        }
+        self.run.check_budget(&self.instance, &outside)
     }
 }
 
@@ -228,54 +250,4 @@ impl Run<'_> {
         !self.state().started.contains(id)
             && seen.is_some_and(|seen| !seen.has_data && seen.process == ProcessObservation::Absent)
     }
-
-    /// An error when `max-unavailable` has no room for one more instance.
-    fn check_budget(&self, instance: &Instance, down: &BTreeSet<&InstanceId>) -> Result<(), String> {
-        if self.waived(Refusal::MAX_UNAVAILABLE) || self.mutated(Mutation::BatchTooLarge) {
-            return Ok(());
-        }
-        let rolling = &instance.module.rolling;
-        let ids = self.platform.services.get(&instance.service).map_or(&[][..], |service| &service.instances);
-        let (total, unavailable) = match rolling.per {
-            Per::Instance => (ids.len(), down.len() + 1),
-            Per::Host => {
-                let total: BTreeSet<&HostName> = ids.iter().map(|id| &id.host).collect();
-                let hosts: BTreeSet<&HostName> = down.iter().map(|id| &id.host).chain([&instance.id.host]).collect();
-                (total.len(), hosts.len())
-            }
-        };
-        let allowed = rolling.max_unavailable.of(total);
-        if unavailable <= allowed {
-            return Ok(());
-        }
-        Err(format!("max-unavailable allows {allowed} down; already down: {}", names(down)))
-    }
-
-    /// An error when the quorum would be lost. One or two voters have none to lose: the plan has asked for that outage.
-    fn check_quorum(
-        &self,
-        instance: &Instance,
-        others: &[&Instance],
-        down: &BTreeSet<&InstanceId>,
-    ) -> Result<(), String> {
-        if !instance.votes || self.waived(Refusal::QUORUM) {
-            return Ok(());
-        }
-        let voters: Vec<&&Instance> = others.iter().filter(|other| other.votes).collect();
-        let total = voters.len() + 1;
-        let up = voters.iter().filter(|voter| !down.contains(&voter.id)).count();
-        if total <= 2 || up > total / 2 {
-            return Ok(());
-        }
-        Err(format!("only {up} of {total} voters would be left, which is no majority; already down: {}", names(down)))
-    }
-
-    /// Whether the operator has waived a refusal.
-    pub(crate) fn waived(&self, name: &str) -> bool {
-        self.plan.refusals.iter().any(|refusal| refusal.name.as_str() == name && refusal.waived.is_some())
-    }
-}
-
-fn names(ids: &BTreeSet<&InstanceId>) -> String {
-    ids.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")
 }

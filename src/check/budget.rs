@@ -7,7 +7,7 @@ use super::Violation;
 use super::reading::Reading;
 use crate::desired::DesiredService;
 use crate::model::{HostName, InstanceId, Per, ServiceName};
-use crate::plan::{Action, Refusal, Roll, Step, StepKind, Wave};
+use crate::plan::{Action, Refusal, Roll, Step, StepKind, Together, Wave};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
@@ -115,10 +115,7 @@ fn judge_segment<'a>(
 fn judge_step(reading: &Reading<'_>, stops: &StepStops<'_>, outage: &Outage<'_>, violations: &mut Vec<Violation>) {
     let Some(step) = reading.plan.steps.get(stops.number) else { return };
     let tally = &outage.tally;
-    let at_once = match &step.kind {
-        StepKind::PickNext { budget, take, .. } => usize::try_from(*budget.min(take)).unwrap_or(usize::MAX),
-        _ => 1,
-    };
+    let (at_once, voters_at_once) = counted_at_once(step);
     // The worst pick: candidates on as many hosts as can be, none of which is down already.
     let stopped: BTreeSet<&InstanceId> =
         stops.rolls.iter().map(|roll| &roll.instance).filter(|id| !tally.instances.contains_key(*id)).collect();
@@ -141,11 +138,22 @@ fn judge_step(reading: &Reading<'_>, stops: &StepStops<'_>, outage: &Outage<'_>,
     }
     let down_voters = tally.instances.keys().filter(|id| is_voter(id)).count();
     let voters = outage.voters.len();
-    let up = voters.saturating_sub(down_voters + stopped_voters.min(at_once));
+    let up = voters.saturating_sub(down_voters + stopped_voters.min(voters_at_once));
     let is_refused = reading.is_refused(Refusal::QUORUM) || reading.is_refused(Refusal::QUORUM_OUTAGE);
     if up * 2 <= voters && !is_refused {
         let (step, service) = (step.id.0.clone(), outage.service.name.clone());
         violations.push(Violation::LosesQuorum { step, service, up, voters });
+    }
+}
+
+/// How many of the instances that a step stops at the same time count for `max-unavailable`, and how many may be voters.
+/// A wave that the rules judge counts as one; `waves` proves that they can judge it.
+fn counted_at_once(step: &Step) -> (usize, usize) {
+    let StepKind::PickNext { budget, take, together, .. } = &step.kind else { return (1, 1) };
+    let size = |count: u32| usize::try_from(count.min(*budget).min(*take)).unwrap_or(usize::MAX);
+    match together {
+        Some(Together { by_rules: true, voters, .. }) => (1, size(voters.unwrap_or(*budget))),
+        _ => (size(*budget), size(*budget)),
     }
 }
 

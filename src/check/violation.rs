@@ -48,6 +48,8 @@ pub enum Violation {
     NoSoak { step: String },
     #[error("`{step}` picks {take} of {candidates} candidates, with a budget of {budget}")]
     BadPick { step: String, take: u32, candidates: usize, budget: u32 },
+    #[error("`{step}` changes instances in waves, but {why}")]
+    BadWaves { step: String, why: &'static str },
     #[error("`{step}` switches {instance} to a generation that is not on its host by then")]
     NothingToSwitchTo { step: String, instance: InstanceId },
     #[error("a new generation of {instance} is written, and no step switches to it")]

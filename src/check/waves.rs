@@ -1,15 +1,18 @@
-//! Nothing is disturbed before everything is staged, a canary comes before the rest of its role, and final steps come
-//! last.
+//! Nothing is disturbed before everything is staged, a canary comes before the rest of its role, waves are as the
+//! rollout declares them, and final steps come last.
 
 use super::Violation;
 use super::reading::Reading;
-use crate::model::Strategy;
+use crate::model::{Batch, SafetyRule, Strategy};
 use crate::plan::{Action, GateKind, Roll, Step, StepKind, Wave};
 
 pub(super) fn judge(reading: &Reading<'_>, violations: &mut Vec<Violation>) {
     judge_staging(reading, violations);
     judge_final_steps(reading, violations);
     for (number, step) in reading.plan.steps.iter().enumerate() {
+        if let Some(why) = mistake_in_waves(reading, step) {
+            violations.push(Violation::BadWaves { step: step.id.0.clone(), why });
+        }
         match step.wave {
             Some(Wave::Canary) if !soaks(reading, step) => {
                 violations.push(Violation::NoSoak { step: step.id.0.clone() });
@@ -19,6 +22,34 @@ pub(super) fn judge(reading: &Reading<'_>, violations: &mut Vec<Violation>) {
             }
             _ => {}
         }
+    }
+}
+
+/// Waves stay in the declared zones and sizes, and exceed `max-unavailable` only where the rules can judge them.
+fn mistake_in_waves(reading: &Reading<'_>, step: &Step) -> Option<&'static str> {
+    let StepKind::PickNext { candidates, budget, together: Some(together), .. } = &step.kind else { return None };
+    let service = reading.platform.services.get(&candidates.first()?.service)?;
+    let (batch, module) = (reading.platform.rollout.batch, &service.module);
+    let has_declared_zone = |roll: &Roll| {
+        let declared = reading.platform.hosts.get(&roll.instance.host).and_then(|host| host.zone.as_ref());
+        together.zone_of(&roll.instance) == declared
+    };
+    let is_waived = |rule: &SafetyRule| {
+        let name = module.rule(rule.name.as_str());
+        reading.plan.refusals.iter().any(|refusal| refusal.name == name && refusal.waived.is_some())
+    };
+    if matches!(batch, Batch::Share(_)) || step.wave != Some(Wave::Rest) {
+        Some("the rollout declares none for these instances")
+    } else if usize::try_from(*budget).unwrap_or(usize::MAX) > batch.most(service.instances.len()) {
+        Some("they are larger than the rollout allows")
+    } else if matches!(batch, Batch::Zone { .. }) && !candidates.iter().all(has_declared_zone) {
+        Some("their zones are not the declared ones")
+    } else if together.by_rules && !module.rolling.stops_together {
+        Some("the rules of the module judge only single instances")
+    } else if together.by_rules && module.safe_to_stop.iter().any(is_waived) {
+        Some("a rule that would judge them is waived")
+    } else {
+        None
     }
 }
 

@@ -38,6 +38,8 @@ pub struct Journal {
     pub header: Option<Header>,
     /// The actions, in the order in which they began.
     pub entries: Vec<JournalEntry>,
+    /// Waves that had fewer instances than planned: when, and why.
+    pub splits: Vec<(Duration, String)>,
     /// Its last line.
     pub outcome: Option<Recorded>,
     /// Lines that could not be read.
@@ -108,6 +110,7 @@ impl Journal {
             host: host.clone(),
             header: None,
             entries: Vec::new(),
+            splits: Vec::new(),
             outcome: None,
             problems: Vec::new(),
         };
@@ -181,6 +184,9 @@ impl Journal {
                     let at = Duration::from_millis(at).saturating_sub(took);
                     self.entries.push(JournalEntry { step, subject, action, at, took: Some(took), failed });
                 }
+            }
+            JournalRecord::Split { at, why, .. } => {
+                self.splits.push((Duration::from_millis(at), printable(&why, TEXT)))
             }
             JournalRecord::Outcome { at, end, exit, done, steps } => {
                 let (end, took) = (printable(&end, NAME), Duration::from_millis(at));

@@ -32,6 +32,8 @@ pub enum JournalRecord {
         #[serde(skip_serializing_if = "Option::is_none", default)]
         failed: Option<String>,
     },
+    /// A wave has fewer instances than planned.
+    Split { at: u64, step: StepId, why: String },
     /// The last line.
     Outcome { at: u64, end: String, exit: u8, done: usize, steps: usize },
 }

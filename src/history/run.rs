@@ -19,6 +19,8 @@ pub struct PastRun {
     pub hosts: Vec<HostName>,
     /// Its steps, in the order in which they began; empty when only the ends of its journals were read.
     pub steps: Vec<PastStep>,
+    /// Waves that had fewer instances than planned: when, and why.
+    pub splits: Vec<(Duration, String)>,
     /// What could not be read of its journals, each with its host.
     pub problems: Vec<String>,
 }
@@ -72,6 +74,7 @@ fn assembled(run: String, mut journals: Vec<Journal>) -> PastRun {
         outcome: None,
         hosts: journals.iter().map(|journal| journal.host.clone()).collect(),
         steps: Vec::new(),
+        splits: Vec::new(),
         problems: Vec::new(),
     };
     let mut steps: BTreeMap<String, Vec<JournalEntry>> = BTreeMap::new();
@@ -92,6 +95,7 @@ fn assembled(run: String, mut journals: Vec<Journal>) -> PastRun {
             }
             _ => {}
         }
+        past.splits.extend(journal.splits);
         for entry in journal.entries {
             steps.entry(entry.step.clone()).or_default().push(entry);
         }
@@ -103,6 +107,7 @@ fn assembled(run: String, mut journals: Vec<Journal>) -> PastRun {
             PastStep { step, entries }
         })
         .collect();
+    past.splits.sort();
     past.steps.sort_by(|a, b| (a.at(), &a.step).cmp(&(b.at(), &b.step)));
     past
 }

@@ -1,12 +1,70 @@
-//! How many instances of a service may be down at once.
+//! How many instances of a service may be down at once. The planner and the executor both count here.
 
 use super::Refusal;
 use super::facts::Facts;
 use super::known::Known;
 use super::safety::Safety;
 use crate::desired::DesiredService;
-use crate::model::{InstanceId, Per};
+use crate::model::{InstanceId, Per, Rolling};
 use std::collections::BTreeSet;
+
+/// `max-unavailable` of one service.
+#[derive(Debug, Clone, Copy)]
+pub struct Budget {
+    per: Per,
+    /// How many instances or hosts may be down.
+    pub allowed: usize,
+}
+
+impl Budget {
+    /// The budget of a service with these instances.
+    pub fn new(rolling: &Rolling, instances: &[InstanceId]) -> Self {
+        Self { per: rolling.per, allowed: rolling.max_unavailable.of(count(rolling.per, instances)) }
+    }
+
+    /// How much of it these instances use.
+    pub fn used_by<'i>(self, instances: impl IntoIterator<Item = &'i InstanceId>) -> usize {
+        count(self.per, instances)
+    }
+}
+
+fn count<'i>(per: Per, instances: impl IntoIterator<Item = &'i InstanceId>) -> usize {
+    let instances = instances.into_iter();
+    match per {
+        Per::Instance => instances.count(),
+        Per::Host => instances.map(|id| &id.host).collect::<BTreeSet<_>>().len(),
+    }
+}
+
+/// The voters of one service.
+#[derive(Debug, Clone, Copy)]
+pub struct Voters {
+    /// How many there are.
+    pub total: usize,
+    /// How many of them are up.
+    pub up: usize,
+}
+
+impl Voters {
+    pub(super) fn of(known: &Known<'_>, service: &DesiredService, up: &BTreeSet<InstanceId>) -> Self {
+        let voters = || known.of_service(service).filter(|facts| facts.declared.votes);
+        Self { total: voters().count(), up: voters().filter(|facts| up.contains(facts.id())).count() }
+    }
+
+    const fn majority(self) -> usize {
+        self.total / 2 + 1
+    }
+
+    /// How many more may be down without losing the majority.
+    pub const fn spare(self) -> usize {
+        self.up.saturating_sub(self.majority())
+    }
+
+    /// One or two voters have no majority without one of them: each restart is an outage.
+    pub const fn are_too_few(self) -> bool {
+        self.total <= 2
+    }
+}
 
 /// Refuses to stop any of the candidates when too many instances are down already. Returns how many of them may be stopped
 /// together while the instances in `up` are up: at least 1, so that a refused plan can be shown.
@@ -18,14 +76,9 @@ pub(super) fn judge_budget(
     batch: u32,
     safety: &mut Safety,
 ) -> u32 {
-    let rolling = &service.module.rolling;
-    let count = |instances: &[&InstanceId]| match rolling.per {
-        Per::Instance => instances.len(),
-        Per::Host => instances.iter().map(|id| &id.host).collect::<BTreeSet<_>>().len(),
-    };
-    let all: Vec<&InstanceId> = service.instances.iter().collect();
+    let budget = Budget::new(&service.module.rolling, &service.instances);
     let down: Vec<&InstanceId> = service.instances.iter().filter(|id| !up.contains(id)).collect();
-    let (max, down_count) = (rolling.max_unavailable.of(count(&all)), count(&down));
+    let (max, down_count) = (budget.allowed, budget.used_by(down.iter().copied()));
     if down_count >= max {
         let names: Vec<String> = down.iter().map(ToString::to_string).collect();
         let already = if stops_earlier(known, &down) {
@@ -45,22 +98,19 @@ pub(super) fn judge_budget(
 
 /// How many more voters may be down without losing the majority.
 fn spare_voters(known: &Known<'_>, service: &DesiredService, up: &BTreeSet<InstanceId>, safety: &mut Safety) -> usize {
-    let voters: Vec<&InstanceId> =
-        known.of_service(service).filter(|facts| facts.declared.votes).map(Facts::id).collect();
-    let is_up = |id: &InstanceId| up.contains(id);
-    let (total, up) = (voters.len(), voters.iter().filter(|id| is_up(id)).count());
-    let majority = total / 2 + 1;
-    let spare = up.saturating_sub(majority);
+    let voters = Voters::of(known, service, up);
+    let (total, majority, spare) = (voters.total, voters.majority(), voters.spare());
     let name = &service.name;
-    if spare == 0 && total <= 2 {
+    if spare == 0 && voters.are_too_few() {
         let message = match total {
             1 => format!("{name} has one voter: the service is down while that is replaced"),
             _ => format!("{name} has only {total} voters: the service is down while one of them is replaced"),
         };
         safety.refuse(Refusal::QUORUM_OUTAGE, message, "place it on three hosts");
     } else if spare == 0 {
-        let are = is_or_are(up);
-        let down: Vec<&InstanceId> = voters.into_iter().filter(|id| !is_up(id)).collect();
+        let is_down_voter = |facts: &&Facts<'_>| facts.declared.votes && !up.contains(facts.id());
+        let down: Vec<&InstanceId> = known.of_service(service).filter(is_down_voter).map(Facts::id).collect();
+        let (up, are) = (voters.up, is_or_are(voters.up));
         let when = if stops_earlier(known, &down) { "would still be" } else { are };
         let message =
             format!("{name}: {up} of {total} voters {when} up, and {majority} are needed: none may be stopped");

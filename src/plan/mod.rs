@@ -71,12 +71,15 @@ mod stop_rules;
 mod summary;
 #[cfg(test)]
 pub(crate) mod tests;
+mod together;
 mod unfinished_destroy;
 mod versions;
+mod wave_size;
 mod waves;
 
 pub use action::Action;
 pub use action_kind::ActionKind;
+pub use budget::{Budget, Voters};
 pub use commands::plan;
 pub use fingerprint::{Fingerprint, Reliance, Stale};
 pub use host_requirements::requirement_checks;
@@ -91,6 +94,7 @@ pub use saved::{BadPlan, Provenance, Saved};
 pub use singleton::declared_twice;
 pub use step::{Deletion, GateKind, PickRule, Roll, Step, StepId, StepKind, Wave};
 pub use stop_rules::PhaseRule;
+pub use together::Together;
 
 pub use crate::diff::rounds;
 

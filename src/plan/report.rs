@@ -2,7 +2,7 @@
 
 use super::RequirementCheck;
 use crate::inventory::Hold;
-use crate::model::{HostName, InstanceId, Name, ServiceName};
+use crate::model::{HostName, InstanceId, ModuleName, Name, ServiceName};
 use serde::{Deserialize, Serialize};
 
 /// What a plan leaves out or puts off, and what its hosts lack.
@@ -47,6 +47,10 @@ pub enum Note {
     PassesNothingOn { hosts: Vec<HostName>, told: bool },
     /// The instance is up to date and not ready yet: the plan waits for it, and does not restart it.
     WaitedFor { instance: InstanceId, says: String },
+    /// The rules of the module judge single instances, so `max-unavailable` limits the waves of the service.
+    SmallWaves { service: ServiceName, module: ModuleName, most: u32 },
+    /// A safety rule is waived, so nothing proves that several instances of the service may stop together.
+    OneAtATime { service: ServiceName, waived: Name },
     /// What an operator has to do once the upgrade of a service is complete.
     AfterUpgrade { service: ServiceName, says: String },
     /// The destruction of the platform leaves this on these hosts.

@@ -1,5 +1,6 @@
 //! One service while its steps are planned.
 
+use super::budget::Budget;
 use super::facts::{ChangeLevel, Facts};
 use super::known::Known;
 use super::roll::RollOptions;
@@ -57,9 +58,11 @@ impl<'p, 'a> Service<'p, 'a> {
         Members::of(self.up.iter().cloned())
     }
 
-    /// How many instances may go together, by the `rollout` of the cluster.
+    /// How many instances may go together where no safety rule judges them, by the `rollout` of the cluster.
     pub(super) fn batch(&self) -> usize {
-        self.known.input.platform.rollout.batch.of(self.declared.instances.len())
+        let (batch, instances) = (self.known.input.platform.rollout.batch, &self.declared.instances);
+        let most = batch.most(instances.len());
+        if batch.asks_rules() { most.min(Budget::new(&self.declared.module.rolling, instances).allowed) } else { most }
     }
 
     /// How its instances are rolled, by the `rollout` of the cluster.

@@ -91,15 +91,28 @@ impl<'p, 'a> Service<'p, 'a> {
             [only] => self.repair_batch(&[only]),
             _ => self.bring_up(&broken, Start { wave: Wave::Repair, manner: self.manner(), reason: None }),
         }
-        for facts in on_trial {
-            self.repair_batch(&[facts]);
-        }
+        self.check_on_trial(&on_trial);
         for batch in doubtful.chunks(self.batch()) {
             self.repair_batch(batch);
         }
         let restarted: Vec<&Facts<'a>> = work.iter().copied().filter(|facts| facts.is_repaired_by_restart()).collect();
         if !restarted.is_empty() {
             Waves::one_by_one(self, &restarted);
+        }
+    }
+
+    /// Gates the instances that serve and were not seen healthy, one after the other. Of a lost wave only the first one
+    /// soaks: its gate watches the others, too.
+    fn check_on_trial(&mut self, on_trial: &[&Facts<'_>]) {
+        let has_waves = self.known.input.platform.rollout.batch.asks_rules();
+        for (number, facts) in on_trial.iter().enumerate() {
+            if number == 0 || !has_waves {
+                self.repair_batch(&[facts]);
+            } else {
+                let step =
+                    Start { wave: Wave::Repair, manner: self.manner(), reason: None }.step(facts, &self.members());
+                self.sequence.group(vec![step]);
+            }
         }
     }
 

@@ -1,7 +1,7 @@
 //! Steps: what a plan does, on which host or to which instances, and after which other steps.
 
 use super::action::{Action, millis};
-use super::{Members, Reason};
+use super::{Members, Reason, Together};
 use crate::model::{Digest, HostName, InstanceId, Name, RoleId, ServiceName};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -119,7 +119,7 @@ pub enum StepKind {
     Roll(Roll),
     /// Rolls `take` of the candidates, in batches of at most `budget`. The rule chooses each batch during the run.
     /// Candidates that the step `except` has rolled are left out: the canary and the rest of a role have the same
-    /// candidates.
+    /// candidates. `together` says which ones may be in one batch; without it, any.
     PickNext {
         candidates: Vec<Roll>,
         rule: PickRule,
@@ -127,6 +127,8 @@ pub enum StepKind {
         take: u32,
         #[serde(skip_serializing_if = "Option::is_none", default)]
         except: Option<StepId>,
+        #[serde(skip_serializing_if = "Option::is_none", default)]
+        together: Option<Together>,
     },
     /// Waits for the service.
     Gate {

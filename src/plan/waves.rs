@@ -5,6 +5,7 @@ use super::facts::{ChangeLevel, Facts};
 use super::roll::{self, RollOptions};
 use super::sequence::StepDraft;
 use super::service::{Service, ServiceProgress};
+use super::wave_size::WaveSize;
 use super::{Note, PickRule, Reason, StepId, StepKind, Wave};
 use crate::model::{HostName, RoleId};
 use std::collections::BTreeSet;
@@ -58,8 +59,7 @@ struct RoleWave<'f, 'a> {
     candidates: &'f [&'f Facts<'a>],
     /// How many of the candidates change in this wave.
     take: usize,
-    /// How many may change at the same time.
-    budget: u32,
+    size: WaveSize,
     /// The wave before, whose instances are left out.
     canary: Option<CanaryWave>,
     manner: RollOptions,
@@ -92,7 +92,7 @@ impl<'p, 'a> Waves<'_, 'p, 'a> {
 
     /// Adds the canary of a role, then its rest.
     fn add_role(&self, service: &mut Service<'p, 'a>, change: &RoleChange<'_, '_, 'a>) -> ServiceProgress {
-        let RoleChange { role, level, instances: candidates } = change;
+        let RoleChange { role, instances: candidates, .. } = change;
         let (soak, total) = (service.known.input.platform.rollout.soak, candidates.len());
         let count = self.canary_count(service, change);
         let mut canary = None;
@@ -102,7 +102,7 @@ impl<'p, 'a> Waves<'_, 'p, 'a> {
                 wave: Wave::Canary,
                 candidates,
                 take: count,
-                budget: 1,
+                size: WaveSize::ONE,
                 canary: None,
                 manner: RollOptions { soak: Some(soak), ..service.manner() },
             };
@@ -116,19 +116,12 @@ impl<'p, 'a> Waves<'_, 'p, 'a> {
             service.notes.push(Note::CanaryOnly { service: service.declared.name.clone(), rest });
             return ServiceProgress::Partial;
         }
-        let batch = u32::try_from(service.batch()).unwrap_or(u32::MAX);
-        let budget = match level {
-            ChangeLevel::Restart => {
-                judge_budget(service.known, service.declared, &service.up, candidates, batch, service.safety)
-            }
-            _ => batch,
-        };
         let rest = RoleWave {
             name: format!("rest {role}"),
             wave: Wave::Rest,
             candidates,
             take: total - count,
-            budget,
+            size: service.wave_size(candidates, total - count),
             canary,
             manner: service.manner(),
         };
@@ -168,7 +161,7 @@ impl<'p, 'a> Waves<'_, 'p, 'a> {
                 wave: Wave::Repair,
                 candidates: &candidates,
                 take: candidates.len(),
-                budget: 1,
+                size: WaveSize::ONE,
                 canary: None,
                 manner: service.manner(),
             };
@@ -178,17 +171,25 @@ impl<'p, 'a> Waves<'_, 'p, 'a> {
 }
 
 impl RoleWave<'_, '_> {
-    /// Adds the steps; returns the first one. Where the module says which instance goes last, the order is chosen
-    /// during the run.
+    /// Adds the steps; returns the first one. Where the module says which instance goes last, or waves go by zone or by
+    /// rules, the order is chosen during the run.
     fn add(self, service: &mut Service<'_, '_>) -> Option<StepId> {
         if self.wave == Wave::Canary && self.candidates.iter().any(|facts| facts.level == ChangeLevel::Restart) {
             judge_budget(service.known, service.declared, &service.up, self.candidates, 1, service.safety);
         }
         let has_leader = !service.declared.module.rolling.last.is_empty() && self.candidates.len() > 1;
-        if has_leader { self.add_pick(service) } else { self.add_by_name(service) }
+        if has_leader {
+            self.add_pick(service, PickRule::LeaderLast)
+        } else if self.size.together.is_some() && self.take > 1 {
+            // The canary was chosen by name.
+            let candidates = self.candidates.get(self.candidates.len().saturating_sub(self.take)..).unwrap_or_default();
+            Self { candidates, canary: None, ..self }.add_pick(service, PickRule::ByName)
+        } else {
+            self.add_by_name(service)
+        }
     }
 
-    fn add_pick(self, service: &mut Service<'_, '_>) -> Option<StepId> {
+    fn add_pick(self, service: &mut Service<'_, '_>, rule: PickRule) -> Option<StepId> {
         let mut reasons: Vec<Reason> = Vec::new();
         for reason in self.candidates.iter().flat_map(|facts| &facts.reasons) {
             if !reasons.contains(reason) {
@@ -198,10 +199,11 @@ impl RoleWave<'_, '_> {
         let members = service.members();
         let kind = StepKind::PickNext {
             candidates: self.candidates.iter().map(|facts| roll::roll(facts, members.clone(), self.manner)).collect(),
-            rule: PickRule::LeaderLast,
-            budget: self.budget,
+            rule,
+            budget: self.size.budget,
             take: u32::try_from(self.take).unwrap_or(u32::MAX),
             except: self.canary.and_then(|canary| canary.first_step),
+            together: self.size.together,
         };
         let mut draft = StepDraft::new(self.name, kind, reasons).in_wave(self.wave);
         draft.no_return = self.candidates.iter().any(|facts| facts.no_return());
@@ -220,7 +222,7 @@ impl RoleWave<'_, '_> {
         };
         let left_out = self.canary.as_ref().map_or(0, |canary| canary.count);
         let drafts: Vec<StepDraft> = self.candidates.iter().skip(left_out).take(self.take).map(draft).collect();
-        let batch = usize::try_from(self.budget).unwrap_or(1).max(1);
+        let batch = usize::try_from(self.size.budget).unwrap_or(1).max(1);
         let mut first = None;
         for group in drafts.chunks(batch) {
             let id = service.sequence.group(group.to_vec());

@@ -34,6 +34,14 @@ pub(super) fn lines(event: &Event) -> Vec<String> {
             about(subject, format!("try {attempt} of {of} failed: {}", printable(why, ANSWER)))
         }
         EventKind::Picked { instance, why, .. } => about(instance, format!("is next ({why})")),
+        EventKind::Wave { service, zone, instances, .. } => {
+            let zone = zone.as_ref().map_or_else(String::new, |zone| format!(" in zone {zone}"));
+            about(service, format!("next wave{zone}: {}", crate::render::instances(instances)))
+        }
+        EventKind::Split { service, zone, stopping, of, rule, says, .. } => {
+            let what = zone.as_ref().map_or_else(|| "the wave".to_owned(), |zone| format!("zone {zone}"));
+            about(service, format!("{what} is split, {stopping} of {of} go now: {rule}: {}", printable(says, TEXT)))
+        }
         EventKind::Warned { subject, text } => about(subject, format!("warning: {}", printable(text, TEXT))),
         EventKind::Failed { bundle, .. } => about(&bundle.subject, format!("FAILED: {}", printable(&bundle.why, TEXT))),
         EventKind::RollingBack { instance } => about(instance, "rolls back to its previous generation".to_owned()),

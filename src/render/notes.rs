@@ -129,6 +129,15 @@ fn sentence(note: &Note) -> Option<String> {
         Note::AfterUpgrade { service, says } => {
             format!("after this upgrade of {service}: {}", printable(says, LONGEST))
         }
+        Note::SmallWaves { service, module, most } => {
+            format!(
+                "{service} restarts {most} at a time (max-unavailable): the module {module} has no `stops-together`, so \
+                 its rules can't judge a larger wave"
+            )
+        }
+        Note::OneAtATime { service, waived } => {
+            format!("{service} restarts 1 at a time: with {waived} waived, its rules can't judge a larger wave")
+        }
         Note::WaitsFor { service, on } => format!("{service} waits until {on} is complete"),
         Note::WaitedFor { instance, says } => {
             format!(

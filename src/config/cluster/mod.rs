@@ -5,6 +5,7 @@ mod accept;
 pub(super) mod accept_checks;
 mod allow;
 mod attached;
+mod batch;
 mod checks;
 mod compat;
 mod conflict;
@@ -36,6 +37,7 @@ mod supervisor;
 mod versions;
 
 pub use accept::AcceptedEdit;
+pub use batch::Batch;
 pub use conflict::{Conflict, FileConflicts};
 pub use hosts::{HostSpec, TransportKind};
 pub use platform::Cluster;

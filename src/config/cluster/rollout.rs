@@ -1,7 +1,7 @@
 //! `rollout`: how a change goes through a role.
 
-use crate::config::read::{Part, arg, child, duration, node, of, one_of, prop, share};
-use crate::primitives::Share;
+use super::batch::{Batch, batch};
+use crate::config::read::{Part, arg, child, duration, node, of, one_of, prop};
 use std::time::Duration;
 
 node! {
@@ -23,8 +23,7 @@ node! {
         }
         /// How many instances are changed at a time after the canary.
         "batch" {
-            /// At most the module's `max-unavailable`.
-            batch: Share = arg("SHARE", share("with 0 a rollout would never end")).without_node("1"),
+            batch: Batch = batch(),
         }
         /// What to do with an instance whose gate fails.
         "on-failure" {

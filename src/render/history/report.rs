@@ -51,6 +51,10 @@ impl History {
             fields.insert("cluster".to_owned(), self.cluster.clone().into());
             fields.insert("slowest".to_owned(), run.slowest(SLOWEST).into_iter().map(entry).collect());
             fields.insert("steps".to_owned(), run.steps.iter().map(step).collect());
+            if !run.splits.is_empty() {
+                let splits = run.splits.iter().map(|(at, why)| json!({ "at": millis(*at), "why": why }));
+                fields.insert("splits".to_owned(), splits.collect());
+            }
             fields.insert("unread".to_owned(), unread(self));
         }
         pretty(&value)
@@ -97,6 +101,9 @@ fn head(run: &PastRun, style: Style, width: usize) -> String {
         }
     }
     line("hosts:", &fold::hosts(&run.hosts));
+    for (_, why) in run.splits.iter().take(STEPS) {
+        line("split:", why);
+    }
     for failed in run.steps.iter().filter_map(PastStep::failed) {
         let why = failed.failed.as_deref().unwrap_or_default();
         line("failed:", &format!("{}, {}: {why}", failed.subject, failed.action));

@@ -73,7 +73,7 @@ impl Watch<'_> {
                 Per::Host => down.iter().map(|mate| &mate.host).collect::<BTreeSet<&HostName>>().len(),
             };
             let all = self.platform.services[&one.service].instances.len();
-            let (batch, most) = (self.platform.rollout.batch.of(all), one.module.rolling.max_unavailable.of(all));
+            let (batch, most) = (self.platform.rollout.batch.most(all), one.module.rolling.max_unavailable.of(all));
             let most = if self.drifted { most } else { most.min(batch) };
             if count > most {
                 found.push(format!("{:?} {id} was stopped: {down:?} are down then, more than {most}", traced.at));
@@ -218,7 +218,7 @@ impl Watch<'_> {
     fn leader_last(&self, applied: &Applied, found: &mut Vec<String>) {
         // With canaries by host the first host is fixed, whichever instance leads there. Leadership may also move to
         // another instance of the same batch when the first one stops.
-        let together = self.behaviour.leaders_move && self.platform.rollout.batch.of(2) > 1;
+        let together = self.behaviour.leaders_move && self.platform.rollout.batch.most(2) > 1;
         if self.drifted || self.platform.rollout.scope == CanaryScope::Host || together {
             return;
         }

@@ -8,6 +8,7 @@ use super::Violation;
 use crate::plan::{Plan, StepId};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
+use std::rc::Rc;
 
 /// The numbers of steps by id.
 pub(super) fn numbers_by_id(plan: &Plan) -> BTreeMap<&StepId, usize> {
@@ -20,8 +21,8 @@ pub(super) struct StepOrder {
     segment: Vec<usize>,
     /// The steps of each segment.
     segments: Vec<Range<usize>>,
-    /// For each step, the steps of its own segment that are surely done before it begins.
-    before: Vec<BTreeSet<usize>>,
+    /// For each step, the steps of its own segment that are surely done before it begins. The steps of a group share one set.
+    before: Vec<Rc<BTreeSet<usize>>>,
 }
 
 impl StepOrder {
@@ -60,15 +61,14 @@ impl StepOrder {
         if first < needs.len() {
             segments.push(first..needs.len());
         }
-        let mut before: Vec<BTreeSet<usize>> = Vec::with_capacity(needs.len());
-        for (number, needs) in needs.iter().enumerate() {
-            let mut all = BTreeSet::new();
-            let first = segment.get(number).and_then(|at| segments.get(*at)).map_or(number, |range| range.start);
-            for needed in needs.range(first..) {
-                all.extend(before.get(*needed).into_iter().flatten().copied());
-                all.insert(*needed);
+        let mut before: Vec<Rc<BTreeSet<usize>>> = Vec::with_capacity(needs.len());
+        for segment in &segments {
+            for number in segment.clone() {
+                let is_like_previous = number > segment.start && needs.get(number - 1) == needs.get(number);
+                let shared = before.last().filter(|_| is_like_previous).cloned();
+                let needed = needs.get(number).into_iter().flat_map(|needs| needs.range(segment.start..));
+                before.push(shared.unwrap_or_else(|| Rc::new(with_their_needs(needed, &before))));
             }
-            before.push(all);
         }
         Self { segment, segments, before }
     }
@@ -90,7 +90,7 @@ impl StepOrder {
 
     /// Whether no step of a segment comes before another one of it.
     pub(super) fn is_flat(&self, segment: &Range<usize>) -> bool {
-        self.before.get(segment.clone()).is_some_and(|before| before.iter().all(BTreeSet::is_empty))
+        self.before.get(segment.clone()).is_some_and(|before| before.iter().all(|earlier| earlier.is_empty()))
     }
 
     /// Whether the first step is surely done before the second begins.
@@ -108,6 +108,21 @@ impl StepOrder {
     pub(super) fn may_overlap(&self, one: usize, other: usize) -> bool {
         one != other && !self.is_before(one, other) && !self.is_before(other, one)
     }
+}
+
+/// Some steps in ascending order, and all that are before them.
+fn with_their_needs<'a>(steps: impl Iterator<Item = &'a usize>, before: &[Rc<BTreeSet<usize>>]) -> BTreeSet<usize> {
+    let mut all = BTreeSet::new();
+    let mut added: Option<&Rc<BTreeSet<usize>>> = None;
+    for step in steps {
+        all.insert(*step);
+        if let Some(earlier) = before.get(*step).filter(|earlier| added.is_none_or(|added| !Rc::ptr_eq(added, earlier)))
+        {
+            all.extend(earlier.iter());
+            added = Some(earlier);
+        }
+    }
+    all
 }
 
 /// Where the steps can be cut in two, so that everything before the cut surely comes before everything after it.

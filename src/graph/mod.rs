@@ -31,6 +31,11 @@ pub fn before(platform: &Platform, service: &ServiceName) -> Vec<ServiceName> {
     services::before(&services::edges(platform), service)
 }
 
+/// Those of them that it needs to run: not those that it only changes after.
+pub fn needed(platform: &Platform, service: &ServiceName) -> Vec<ServiceName> {
+    services::before(&services::edges_of_need(platform), service)
+}
+
 /// The tiers of all services as one graph: what starts after what. Transitively reduced.
 ///
 /// # Errors

@@ -1,7 +1,7 @@
 //! Edges between services, from `after` and the required modules.
 
 use crate::desired::Platform;
-use crate::model::{ModuleName, ServiceName};
+use crate::model::{Module, ModuleName, ServiceName};
 use petgraph::Direction;
 use petgraph::graph::{DiGraph, NodeIndex};
 use petgraph::visit::{Bfs, Reversed};
@@ -12,12 +12,22 @@ pub(super) type ServiceGraph = DiGraph<ServiceName, ()>;
 
 /// The graph of services, in the order of their names.
 pub(super) fn edges(platform: &Platform) -> ServiceGraph {
+    edges_where(platform, |_, _| true)
+}
+
+/// The same without the edges of `changes-after`.
+pub(super) fn edges_of_need(platform: &Platform) -> ServiceGraph {
+    edges_where(platform, |module, other| module.changes_after.iter().all(|unneeded| unneeded.value != *other))
+}
+
+fn edges_where(platform: &Platform, counts: fn(&Module, &ModuleName) -> bool) -> ServiceGraph {
     let mut graph = ServiceGraph::new();
     let nodes: BTreeMap<&ServiceName, NodeIndex> =
         platform.services.keys().map(|name| (name, graph.add_node(name.clone()))).collect();
     for (name, service) in &platform.services {
         let module = &service.module;
-        let wanted = module.after.iter().chain(module.requires.iter().map(|required| &required.module));
+        let after = module.after.iter().filter(|other| counts(module, &other.value));
+        let wanted = after.chain(module.requires.iter().map(|required| &required.module));
         for first in wanted.flat_map(|other| of_module(platform, &other.value)).filter(|first| *first != name) {
             if let (Some(from), Some(to)) = (nodes.get(first), nodes.get(name)) {
                 graph.update_edge(*from, *to, ());

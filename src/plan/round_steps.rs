@@ -129,6 +129,10 @@ impl<'a> RoundPlanner<'_, 'a> {
             }
             return;
         }
+        let is_new = is_first_pass && service.is_new() && service.has_work();
+        if is_new {
+            service.sequence.begin_lane(&graph::needed(known.input.platform, name));
+        }
         let up_before = service.up.clone();
         let mut has_steps = is_first_pass && start(&mut service);
         has_steps |= set_late_settings(&mut service, &mut self.without_settings);
@@ -150,6 +154,9 @@ impl<'a> RoundPlanner<'_, 'a> {
             self.partial.insert(name.clone());
         } else if is_last_pass && self.changed.contains(name) {
             service.add_converged_gate();
+        }
+        if is_new {
+            service.sequence.end_lane(name);
         }
         self.up.insert(name.clone(), service.up);
     }

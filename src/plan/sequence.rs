@@ -1,7 +1,8 @@
 //! Drafts of steps, in groups: the steps of a group go together, and each group comes after the one before it.
 //!
 //! Everything that disturbs is one chain of groups, so unrelated services never change side by side. That is slower
-//! than necessary, and needs no proof that their hosts can't fail together.
+//! than necessary, and needs no proof that their hosts can't fail together. Only first starts, which take nothing away,
+//! leave the chain in lanes.
 
 use super::{Deletion, Reason, Step, StepId, StepKind, Wave};
 use crate::diff::Round;
@@ -43,11 +44,23 @@ pub(super) struct Sequence {
     needs: Vec<Vec<usize>>,
     /// The steps that the next group comes after.
     frontier: Vec<usize>,
+    /// The lanes that have left the chain, and have not joined it again.
+    lanes: Option<Lanes>,
+    is_in_lane: bool,
     ids: BTreeSet<String>,
     /// The phase of each service that changes in phases. Its name is added to the ids of the steps.
     phases: BTreeMap<ServiceName, Name>,
     /// The services of instances that change in phases.
     instances: BTreeMap<InstanceId, ServiceName>,
+}
+
+/// Steps of several services that run side by side.
+#[derive(Debug)]
+struct Lanes {
+    /// The steps of the chain that all lanes come after.
+    begin: Vec<usize>,
+    /// The last group of each lane.
+    ends: BTreeMap<ServiceName, Vec<usize>>,
 }
 
 impl Sequence {
@@ -95,6 +108,22 @@ impl Sequence {
         self.frontier = (0..self.drafts.len()).filter(|step| !needed.contains(step)).collect();
     }
 
+    /// Begins the lane of a service: the next groups come after the chain and the lanes of `needed`, and beside the others.
+    pub(super) fn begin_lane(&mut self, needed: &[ServiceName]) {
+        let lanes = self.lanes.get_or_insert_with(|| Lanes { begin: self.frontier.clone(), ends: BTreeMap::new() });
+        let ends: Vec<usize> = needed.iter().filter_map(|service| lanes.ends.get(service)).flatten().copied().collect();
+        self.frontier = if ends.is_empty() { lanes.begin.clone() } else { ends };
+        self.is_in_lane = true;
+    }
+
+    /// Ends the lane that was begun. A group outside a lane comes after all lanes.
+    pub(super) fn end_lane(&mut self, service: &ServiceName) {
+        self.is_in_lane = false;
+        let Some(lanes) = &mut self.lanes else { return };
+        lanes.ends.insert(service.clone(), std::mem::take(&mut self.frontier));
+        self.barrier();
+    }
+
     /// Adds steps one after the other.
     pub(super) fn one_by_one(&mut self, drafts: Vec<StepDraft>) {
         for draft in drafts {
@@ -116,6 +145,9 @@ impl Sequence {
 
     /// What each of `steps` new steps needs to come after everything before them: all of the last group, or a barrier.
     fn before(&mut self, steps: usize) -> Vec<usize> {
+        if !self.is_in_lane {
+            self.lanes = None;
+        }
         if steps > 1 && self.frontier.len() > 1 && self.frontier.len().saturating_mul(steps) > MOST_EDGES {
             let barrier = StepDraft::new("barrier".to_owned(), StepKind::Barrier, vec![Reason::Follows]);
             let barrier = self.add(barrier, self.frontier.clone());

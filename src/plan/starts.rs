@@ -64,11 +64,18 @@ impl Start<'_> {
 }
 
 impl<'p, 'a> Service<'p, 'a> {
+    /// Whether the service has never run: all its hosts were observed, and none has a process or data of it.
+    pub(super) fn is_new(&self) -> bool {
+        self.instances().all(|facts| {
+            facts.state != InstanceState::Unseen
+                && facts.running().is_none()
+                && !facts.observed.is_some_and(|observed| observed.has_data)
+        })
+    }
+
     /// Starts a service that runs nowhere.
     pub(super) fn bootstrap(&mut self, work: &[&'p Facts<'a>]) {
-        let is_observed = self.instances().all(|facts| facts.state != InstanceState::Unseen);
-        let has_data = self.instances().any(|facts| facts.observed.is_some_and(|observed| observed.has_data));
-        let first = is_observed && !has_data;
+        let first = self.is_new();
         let reason = if first { Reason::New } else { Reason::Revived };
         let manner = RollOptions { first, ..self.manner() };
         let broken = Broken { stopped: work.to_vec(), ..Broken::default() };

@@ -70,7 +70,7 @@ fn refuse_outage(known: &Known<'_>, service: &DesiredService, safety: &mut Safet
         |other: &DesiredService| known.of_service(other).any(|facts| !facts.is_down() && !is_selected(known, facts));
     let platform = known.input.platform;
     let dependents = platform.services.values().filter(|other| {
-        other.name != service.name && stays_up(other) && graph::before(platform, &other.name).contains(&service.name)
+        other.name != service.name && stays_up(other) && graph::needed(platform, &other.name).contains(&service.name)
     });
     let dependents: Vec<&str> = dependents.map(|other| other.name.as_str()).collect();
     let (name, count, dependents) = (&service.name, service.instances.len(), dependents.join(", "));

@@ -25,6 +25,7 @@ mod html;
 mod jobs;
 mod json;
 mod junit;
+mod lanes;
 mod markdown;
 mod notes;
 mod service_steps;

@@ -2,9 +2,11 @@
 
 use super::destroy_steps;
 use super::fold;
+use super::lanes;
 use super::service_steps;
 use super::staged_steps::is_staged;
 use super::step_group::{GroupKind, Pace, StepGroup, wave_name};
+use super::words;
 use crate::model::{InstanceId, Name, RoleId};
 use crate::plan::{Plan, Roll, Step, StepKind, Wave};
 use std::collections::BTreeSet;
@@ -54,7 +56,13 @@ pub(super) fn instances_without_return(plan: &Plan) -> BTreeSet<&InstanceId> {
 /// All entries in order, except for the staged steps.
 pub(super) fn step_groups(plan: &Plan) -> Vec<StepGroup<'_>> {
     let mut groups = grouped(plan);
+    let mut beside = lanes::started_beside(plan);
     for group in &mut groups {
+        let started = group.service.filter(|_| group.kind == GroupKind::Roll(Some(Wave::Bootstrap)));
+        if let Some(others) = started.and_then(|service| beside.remove(service)).filter(|others| !others.is_empty()) {
+            let others: Vec<String> = others.iter().map(ToString::to_string).collect();
+            group.notes.push(format!("does not wait for the start of {}", words::and(&others)));
+        }
         if group.head.is_empty() {
             group.head = roll_headline(group);
         }

@@ -89,7 +89,10 @@ fn the_platform_from_nothing_and_then_every_day() {
     // Everything starts from nothing.
     lab.esapply(&[]).expect(0);
     assert_healthy(lab);
-    assert_eq!(start_order(lab), ["kafka", "opensearch", "opensearch-dashboards"], "the order in the journal");
+    // Kafka and OpenSearch start side by side.
+    let mut order = start_order(lab);
+    order[..2].sort();
+    assert_eq!(order, ["kafka", "opensearch", "opensearch-dashboards"], "the order in the journal");
     lab.esplan(&["status"]).expect(0);
 
     // The second run writes nothing and restarts nothing.

@@ -108,6 +108,8 @@ node! {
         order: TierNames = child("order", TierNames::parts()).or_empty(),
         /// Services that start before this one.
         after: Vec<Spanned<ModuleName>> = child("after", module_names()).many().flatten(),
+        /// Services that this one does not need, and that change before it. Their first starts are at the same time.
+        changes_after: Vec<Spanned<ModuleName>> = child("changes-after", module_names()).many().flatten(),
         /// Software whose data this one reads, and whose place it can take.
         "continues" {
             /// Its module.

@@ -62,7 +62,7 @@ pub(super) fn read_module<'a>(top: &Node<'a>, source: ModuleSource<'a>) -> Optio
     let scope = scope_of(&node, &name, source.modules, &source.templates);
     let mut module = MODULE.read(&node, &scope)?;
     module.templates = checked_templates(&module, source.templates, &scope);
-    start_after_used_services(&mut module);
+    complete_order(&mut module);
     check_leader(&module, cx);
     check_bundled(&module, cx);
     if cx.count() == earlier_mistakes {
@@ -110,12 +110,15 @@ fn checked_templates(
     templates
 }
 
-fn start_after_used_services(module: &mut Module) {
+/// Completes `after` with the services that the module uses, and with those of `changes-after`.
+fn complete_order(module: &mut Module) {
     for provider in module.uses.iter().flat_map(|used| &used.modules) {
         if !module.after.contains(provider) && *provider != module.name {
             module.after.push(provider.clone());
         }
     }
+    module.changes_after.retain(|other| !module.after.contains(other));
+    module.after.extend(module.changes_after.iter().cloned());
 }
 
 /// Reports a `bundled` that is no `part`: the lock would not record whether the software has it.

@@ -3,6 +3,7 @@
 use super::*;
 use crate::check::{Violation, check};
 use crate::inventory::Verdict;
+use std::collections::BTreeSet;
 
 const STUCK: [&str; 3] = ["store-hot@node1", "store-hot@node2", "store-hot@node3"];
 
@@ -60,4 +61,53 @@ fn several_tiers_are_started_before_any_is_awaited() {
     }
     let found = check(&plan, &platform_of(&roles), &before);
     assert!(matches!(found.as_slice(), [Violation::NotAwaited { .. }]), "{found:?}");
+}
+
+/// The example with a service `queue` that needs nothing, and that `store` only changes after.
+fn with_queue() -> Vec<RoleSpec> {
+    let mut roles = example_roles();
+    let mut store = store();
+    store.changes_after = vec![module("queue").name];
+    store.after.push(module("queue").name);
+    for role in roles.iter_mut().filter(|role| role.module.name == store.name) {
+        role.module = store.clone();
+    }
+    let mut queue = RoleSpec::new("queue", module("queue"), &["node1", "node2", "node3"]);
+    queue.port = 4000;
+    roles.push(queue);
+    roles
+}
+
+/// Whether the second step waits for the first, directly or through others.
+fn waits_for(plan: &Plan, first: &str, second: &str) -> bool {
+    for name in [first, second] {
+        assert!(plan.steps.iter().any(|step| step.id.0 == name), "no step `{name}` in\n{}", told(plan));
+    }
+    let mut waiting = BTreeSet::from([first]);
+    for step in &plan.steps {
+        if step.after.iter().any(|id| waiting.contains(id.0.as_str())) {
+            waiting.insert(&step.id.0);
+        }
+    }
+    waiting.contains(second)
+}
+
+#[test]
+fn services_that_do_not_need_each_other_have_their_first_start_side_by_side() {
+    let roles = with_queue();
+    let (plan, ..) = checked(&roles, &empty(&platform_of(&roles)), &free());
+    assert!(!waits_for(&plan, "start coord@node1", "start queue@node1"));
+    assert!(!waits_for(&plan, "start queue@node1", "start store-lead@node1"));
+    assert!(waits_for(&plan, "coord healthy", "start store-lead@node1"));
+    assert!(waits_for(&plan, "store converged", "start view@node1"));
+}
+
+#[test]
+fn a_first_start_never_runs_beside_a_restart() {
+    let mut roles = with_queue();
+    let before = converged(&platform_of(&roles[..1]));
+    roles[0] = roles[0].clone().file("main.conf", "a=5\n", OnChange::Restart);
+    let (plan, ..) = checked(&roles, &before, &free());
+    assert!(waits_for(&plan, "rest coord", "start queue@node1"));
+    assert!(!waits_for(&plan, "start queue@node1", "start store-lead@node1"));
 }

@@ -68,6 +68,7 @@ pub(crate) fn module(module: &str) -> Module {
     Module {
         name: spanned(ModuleName::new(module).expect(module)),
         doc: String::new(),
+        changes_after: Vec::new(),
         continues: None,
         requires: vec![],
         params: indexmap::IndexMap::default(),

@@ -92,6 +92,7 @@ pub(super) fn module() -> Module {
     Module {
         name: at(ModuleName::new("store").unwrap()),
         doc: String::new(),
+        changes_after: Vec::new(),
         continues: None,
         requires: Vec::new(),
         params: IndexMap::from([(name("client-port"), port)]),

@@ -307,9 +307,11 @@ fn change(page: &mut ExplainPage, module: &Module) {
         let condition = if used.optional { ", if it is declared" } else { "" };
         page.line(2, &format!("is a client of {}{condition}", names.join(" or ")));
     }
-    if !module.after.is_empty() {
-        let names: Vec<String> = module.after.iter().map(|name| name.value.to_string()).collect();
-        page.line(2, &format!("starts after {}", and(&names)));
+    let (unneeded, needed): (Vec<_>, Vec<_>) =
+        module.after.iter().partition(|name| module.changes_after.contains(name));
+    for (verb, others) in [("starts", needed), ("changes", unneeded)].iter().filter(|(_, others)| !others.is_empty()) {
+        let names: Vec<String> = others.iter().map(|name| name.value.to_string()).collect();
+        page.line(2, &format!("{verb} after {}", and(&names)));
     }
     for last in &rolling.last {
         page.condition(2, "the last one is the instance for which this holds: ", last);

@@ -130,6 +130,7 @@ pub(crate) fn bare_module(name: &str) -> Module {
     Module {
         name: spanned(name),
         doc: String::new(),
+        changes_after: Vec::new(),
         continues: None,
         requires: vec![],
         params: indexmap::IndexMap::default(),

@@ -285,7 +285,8 @@ impl ApplyCommand {
 /// The test report of a plan, which that of the run replaces.
 fn write_plan_report(path: &Path, planned: &Planned) -> Result<(), CliError> {
     let Planned { plan, report, platform, .. } = planned;
-    let shown = ShownPlan { plan, report, platform, places: &RolePlaces::new() };
+    let shown =
+        ShownPlan { plan, report, platform, durations: &planned.inventory.durations, places: &RolePlaces::new() };
     format::write(path, &render::plan(Format::Junit, &shown, &TextOptions::default()))
 }
 

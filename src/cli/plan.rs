@@ -50,8 +50,8 @@ pub(crate) fn text(planned: &Planned, diff: DiffAmount, terminal: &Terminal) -> 
 /// The plan in a format, with the lines below it that are not part of the plan: how long it takes, and its digest.
 fn rendered(format: Format, planned: &Planned, places: &RolePlaces, options: &TextOptions) -> String {
     let Planned { plan, report, platform, .. } = planned;
-    let text = render::plan(format, &ShownPlan { plan, report, platform, places }, options);
     let durations = &planned.inventory.durations;
+    let text = render::plan(format, &ShownPlan { plan, report, platform, durations, places }, options);
     let time = match format {
         Format::Text => render::takes_text(plan, durations, options),
         Format::Markdown => {

@@ -64,21 +64,30 @@ pub enum StepProgress {
 impl Forecast {
     /// The forecast of a plan.
     pub fn new(plan: &Plan) -> Self {
+        Self::with_batches(plan, batches)
+    }
+
+    /// The forecast of the same plan if no wave had more than one instance.
+    pub fn one_by_one(plan: &Plan) -> Self {
+        Self::with_batches(plan, |step| if let StepKind::PickNext { take, .. } = step { *take } else { 1 })
+    }
+
+    /// `batches` tells how many times the parts of a step run one after the other.
+    fn with_batches(plan: &Plan, batches: fn(&StepKind) -> u32) -> Self {
         let index: BTreeMap<StepId, usize> =
             plan.steps.iter().enumerate().map(|(index, step)| (step.id.clone(), index)).collect();
         let mut numbers: BTreeMap<TimedKind, usize> = BTreeMap::new();
         let mut steps = Vec::with_capacity(plan.steps.len());
         for step in &plan.steps {
             let after = step.after.iter().filter_map(|id| index.get(id).copied()).collect();
-            let (parts, times) = parts(step);
-            let numbered = parts.into_iter().map(|part| match part {
+            let numbered = parts(step).into_iter().map(|part| match part {
                 StepPart::Fixed(time) => StepPart::Fixed(time),
                 StepPart::Like(kind) => {
                     let next = numbers.len();
                     StepPart::Like(*numbers.entry(kind).or_insert(next))
                 }
             });
-            steps.push(ExpectedStep { after, parts: numbered.collect(), times });
+            steps.push(ExpectedStep { after, parts: numbered.collect(), times: batches(&step.kind) });
         }
         let mut kinds: Vec<(TimedKind, usize)> = numbers.into_iter().collect();
         kinds.sort_by_key(|(_, number)| *number);
@@ -135,21 +144,28 @@ fn sum<K>(parts: &[StepPart<K>], duration_of: impl Fn(&K) -> Option<Duration>) -
     parts.iter().map(duration).try_fold(Duration::ZERO, |sum, part| Some(sum.saturating_add(part?)))
 }
 
-/// The parts of a step, and how many times they run one after the other.
-fn parts(step: &Step) -> (Vec<StepPart<TimedKind>>, u32) {
-    let subject = match &step.kind {
-        StepKind::Roll(roll) => return (rolled(roll), 1),
-        StepKind::PickNext { candidates, budget, take, .. } => {
-            let batches = take.div_ceil((*budget).max(1));
-            return (candidates.first().map(rolled).unwrap_or_default(), batches);
+fn batches(step: &StepKind) -> u32 {
+    match step {
+        StepKind::PickNext { together: Some(_), take, .. } => {
+            let waves: usize = step.expected_waves().iter().map(|zone| zone.waves).sum();
+            u32::try_from(waves + usize::from(step.leader_goes_alone())).map_or(*take, |waves| waves.min(*take))
         }
+        StepKind::PickNext { budget, take, .. } => take.div_ceil((*budget).max(1)),
+        _ => 1,
+    }
+}
+
+fn parts(step: &Step) -> Vec<StepPart<TimedKind>> {
+    let subject = match &step.kind {
+        StepKind::Roll(roll) => return rolled(roll),
+        StepKind::PickNext { candidates, .. } => return candidates.first().map(rolled).unwrap_or_default(),
         StepKind::Render { instance, .. } => Some(instance.to_string()),
         other => other.host().map(ToString::to_string).or_else(|| other.service().map(ToString::to_string)),
     };
     let like = |(subject, action): (String, ActionKind)| {
         StepPart::Like((about(&step.id.0, &subject, action).to_owned(), action))
     };
-    (subject.zip(step.kind.single_action()).map(like).into_iter().collect(), 1)
+    subject.zip(step.kind.single_action()).map(like).into_iter().collect()
 }
 
 fn rolled(roll: &Roll) -> Vec<StepPart<TimedKind>> {

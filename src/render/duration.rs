@@ -5,7 +5,7 @@ use super::text_writer::TextOptions;
 use super::words::{self, count};
 use crate::history::{Forecast, StepProgress, TimeLeft, instances};
 use crate::inventory::Durations;
-use crate::plan::Plan;
+use crate::plan::{Plan, StepKind};
 use std::fmt::Write as _;
 use std::time::Duration;
 
@@ -14,23 +14,26 @@ const ROLES: usize = 20;
 
 /// The estimate in one sentence; `None` for a plan without steps.
 pub fn takes(plan: &Plan, durations: &Durations) -> Option<String> {
-    if plan.steps.is_empty() {
-        return None;
-    }
-    let left = Forecast::new(plan).left(durations, |_| StepProgress::Waiting);
-    Some(sentence(left))
+    let unknown = || "unknown: the hosts have no journal of a similar run".to_owned();
+    (!plan.steps.is_empty()).then(|| estimate(plan, durations).unwrap_or_else(unknown))
 }
 
-fn sentence(left: TimeLeft) -> String {
-    let TimeLeft { known, unknown, steps } = left;
-    if unknown == steps && steps > 0 {
-        return "unknown: the hosts have no journal of a similar run".to_owned();
+/// The same; `None` if no step has a known time.
+pub(super) fn estimate(plan: &Plan, durations: &Durations) -> Option<String> {
+    let waiting = |forecast: Forecast| forecast.left(durations, |_| StepProgress::Waiting);
+    let TimeLeft { known, unknown, steps } = waiting(Forecast::new(plan));
+    if plan.steps.is_empty() || (unknown == steps && steps > 0) {
+        return None;
     }
-    let known = words::duration(rounded(known));
-    if unknown == 0 {
-        return format!("about {known}, judging by earlier runs");
-    }
-    format!("at least {known}, judging by earlier runs; no earlier time for {unknown} of {}", count(steps, "step"))
+    let has_waves = plan.steps.iter().any(|step| matches!(step.kind, StepKind::PickNext { together: Some(_), .. }));
+    let one_by_one = has_waves.then(|| waiting(Forecast::one_by_one(plan)).known).filter(|longer| *longer > known);
+    let one_by_one = one_by_one.map(|time| format!(" ({} one by one)", words::duration(rounded(time))));
+    let time = words::duration(rounded(known)) + &one_by_one.unwrap_or_default();
+    Some(if unknown == 0 {
+        format!("about {time}, judging by earlier runs")
+    } else {
+        format!("at least {time}, judging by earlier runs; no earlier time for {unknown} of {}", count(steps, "step"))
+    })
 }
 
 /// Rounds up to seconds, and from five minutes on to ten seconds.

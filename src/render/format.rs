@@ -73,6 +73,6 @@ pub fn plan(format: Format, shown: &ShownPlan<'_>, options: &TextOptions) -> Str
         Format::Markdown => markdown::markdown(shown),
         Format::Junit => junit::junit(shown),
         Format::Github => github::github(shown),
-        Format::Html => html::html(shown.plan, shown.report, shown.platform),
+        Format::Html => html::html(shown),
     }
 }

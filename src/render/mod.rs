@@ -41,6 +41,7 @@ mod style;
 mod tests;
 mod text;
 mod text_writer;
+mod waves;
 mod words;
 
 pub use compare::{Changed, Comparison, FileDifference, HostDifference, ValueChange, compare};

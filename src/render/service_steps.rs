@@ -1,11 +1,14 @@
 //! Entries of steps that wait for a service, change its settings, or choose among its instances.
 
 use super::step_group::{GroupKind, Pace, StepGroup, wave_name};
+use super::waves::ShownWaves;
 use super::{fold, words};
 use crate::inventory::printable;
 use crate::model::{HostName, InstanceId, Name, ServiceName};
-use crate::plan::{GateKind, Plan, Reason, Roll, Step, StepKind, Wave};
+use crate::plan::{GateKind, PickRule, Plan, Reason, Roll, Step, StepKind, Wave};
 use std::time::Duration;
+
+const LEADER_LAST: &str = "the leader goes last; esapply looks up the leader before each one";
 
 /// The entry of a step; `None` for steps that have no entry of their own.
 pub(super) fn group(step: &Step) -> Option<StepGroup<'_>> {
@@ -110,17 +113,23 @@ fn pick_next<'a>(step: &'a Step, candidates: &'a [Roll], budget: u32, take: u32)
         Some(Wave::Rest) => format!("the other {take} of "),
         _ => format!("{take} of "),
     };
+    let head = format!("{} {how_many}{names}", wave_name(step.wave));
+    let leader_last = matches!(step.kind, StepKind::PickNext { rule: PickRule::LeaderLast, .. });
+    let group = StepGroup { take: taken, leader_last, ..StepGroup::of_rolls(step, candidates) };
+    // Zones that go one by one are only an order.
+    if let Some(ShownWaves { count, zones, notes }) = ShownWaves::of(&step.kind).filter(|_| budget > 1 && take > 1) {
+        let head = format!("{head}, in {}", words::count(count, "wave"));
+        return StepGroup { head, zones, notes, pace: Pace::Waves(count), ..group };
+    }
     let pace = match (take, budget) {
         (0 | 1, _) => String::new(),
         (_, 0 | 1) => ", one after the other".to_owned(),
         (_, budget) => format!(", {budget} at a time"),
     };
     StepGroup {
-        head: format!("{} {how_many}{names}{pace}", wave_name(step.wave)),
-        notes: vec!["the leader goes last; esapply looks up the leader before each one".to_owned()],
-        take: taken,
+        head: head + &pace,
+        notes: Vec::from_iter(leader_last.then(|| LEADER_LAST.to_owned())),
         pace: if budget > 1 && take > 1 { Pace::Some(budget) } else { Pace::One },
-        leader_last: true,
-        ..StepGroup::of_rolls(step, candidates)
+        ..group
     }
 }

@@ -2,6 +2,7 @@
 
 use crate::desired::Platform;
 use crate::diag::Place;
+use crate::inventory::Durations;
 use crate::model::RoleId;
 use crate::plan::{Plan, PlanReport};
 use std::collections::BTreeMap;
@@ -15,6 +16,8 @@ pub struct ShownPlan<'a> {
     pub report: &'a PlanReport,
     /// The platform that the plan is for.
     pub platform: &'a Platform,
+    /// How long actions took in earlier runs.
+    pub durations: &'a Durations,
     /// Where roles are declared, for annotations.
     pub places: &'a RolePlaces,
 }

@@ -3,6 +3,7 @@
 use super::actions::{actions, gates};
 use super::deletions;
 use super::step_reason::reason;
+use super::waves::ZoneLine;
 use crate::model::{InstanceId, Name, ServiceName};
 use crate::plan::{Deletion, GateKind, Roll, Step, Wave};
 
@@ -16,6 +17,8 @@ pub(super) struct StepGroup<'a> {
     pub(super) actions: Vec<String>,
     /// The gates among these actions: `healthy 10m`.
     pub(super) gates: Vec<String>,
+    /// Its waves by zone.
+    pub(super) zones: Vec<ZoneLine>,
     /// Further lines.
     pub(super) notes: Vec<String>,
     /// Why, as a sentence.
@@ -58,6 +61,8 @@ pub(super) enum GroupKind {
 pub(super) enum Pace {
     One,
     Some(u32),
+    /// In so many waves.
+    Waves(usize),
     All,
 }
 
@@ -80,6 +85,7 @@ impl<'a> StepGroup<'a> {
             head,
             actions: Vec::new(),
             gates: Vec::new(),
+            zones: Vec::new(),
             notes: vec![note],
             reason: None,
             no_return: false,
@@ -101,6 +107,7 @@ impl<'a> StepGroup<'a> {
             head: String::new(),
             actions: first.map(actions).unwrap_or_default(),
             gates: first.map(gates).unwrap_or_default(),
+            zones: Vec::new(),
             notes: Vec::new(),
             reason: reason(step),
             no_return: step.no_return && rolls.iter().all(|roll| roll.rollback.is_none()),

@@ -49,6 +49,7 @@ fn staged(plan: &Plan, writer: &TextWriter) -> String {
 fn details(group: &StepGroup<'_>) -> Vec<String> {
     let actions = Some(group.actions.join(", ")).filter(|actions| !actions.is_empty());
     let no_return = group.points_of_no_return().into_iter().map(|meaning| format!("POINT OF NO RETURN: {meaning}"));
-    let notes = group.notes.iter().cloned();
+    let zones = group.zones.iter().map(|zone| format!("{}: {}", zone.name, zone.instances));
+    let notes = zones.chain(group.notes.iter().cloned());
     actions.into_iter().chain(notes).chain(group.reason.clone()).chain(no_return).collect()
 }

@@ -1,9 +1,11 @@
 //! What people read.
 
 use super::*;
-use crate::model::OnChange;
+use crate::inventory::{Durations, Typical};
+use crate::model::{Batch, OnChange};
 use crate::plan::tests::world::*;
-use crate::plan::{PlanInput, PlanOptions, plan};
+use crate::plan::{Action, PlanInput, PlanOptions, plan};
+use std::time::Duration;
 
 fn shown(roles: &[RoleSpec], inventory: &crate::inventory::Inventory) -> String {
     let platform = platform_of(roles);
@@ -83,4 +85,31 @@ fn diffs_can_be_shortened_or_hidden_and_colour_changes_no_text() {
     }
     assert_eq!(plain, full);
     assert!(full.lines().all(|line| line.chars().count() <= 80), "{full}");
+}
+
+#[test]
+fn the_estimate_compares_waves_with_a_rollout_one_by_one() {
+    const HOSTS: [&str; 9] = ["a1", "a2", "a3", "b1", "b2", "b3", "c1", "c2", "c3"];
+    let mut queue = module("queue");
+    queue.rolling.stops_together = true;
+    let role = RoleSpec::new("queue", queue, &HOSTS);
+    let inventory = converged(&platform_of(std::slice::from_ref(&role)));
+    let mut platform = platform_of(&[role.file("main.conf", "a=5\n", OnChange::Restart)]);
+    platform.rollout.batch = Batch::Zone { up_to: None };
+    platform.rollout.soak = Duration::ZERO;
+    for (host, declared) in &mut platform.hosts {
+        declared.zone = Some(name(&host.as_str()[..1]));
+    }
+    let (plan, report) =
+        plan(&PlanInput { platform: &platform, inventory: &inventory, options: &PlanOptions::default() });
+    let mut durations = Durations::default();
+    for action in plan.steps.iter().flat_map(|step| step.kind.rolls()).flat_map(|roll| &roll.actions) {
+        let millis = if matches!(action, Action::AwaitReady { .. }) { 10_000 } else { 0 };
+        durations.note("queue".to_owned(), action.kind().to_string(), Typical { millis, of: 1 });
+    }
+    let expected = "at least 40s (90s one by one), judging by earlier runs";
+    assert!(takes(&plan, &durations).is_some_and(|time| time.starts_with(expected)), "{:?}", takes(&plan, &durations));
+    let places = RolePlaces::new();
+    let shown = ShownPlan { plan: &plan, report: &report, platform: &platform, durations: &durations, places: &places };
+    assert!(super::plan(Format::Html, &shown, &TextOptions::default()).contains(expected));
 }

@@ -5,7 +5,7 @@ use crate::scenarios::{converged, folder, nothing, platform_of};
 use es_cluster::config;
 use es_cluster::desired::Platform;
 use es_cluster::diag::{Code, Sources};
-use es_cluster::inventory::{Inventory, Observation};
+use es_cluster::inventory::{Durations, Inventory, Observation};
 use es_cluster::model::Digest;
 use es_cluster::plan::{Plan, PlanInput, PlanOptions, plan};
 use es_cluster::render::{self, Format, RolePlaces, ShownPlan, TextOptions};
@@ -29,7 +29,7 @@ fn planned(platform: &Platform, inventory: &Inventory) -> (Plan, String) {
     let options = PlanOptions::default();
     let (plan, report) = plan(&PlanInput { platform, inventory, options: &options });
     let places = RolePlaces::default();
-    let shown = ShownPlan { plan: &plan, report: &report, platform, places: &places };
+    let shown = ShownPlan { plan: &plan, report: &report, platform, durations: &Durations::default(), places: &places };
     let text = render::plan(Format::Text, &shown, &TextOptions::default());
     (plan, text)
 }

@@ -4,7 +4,9 @@ use crate::bad::Texts;
 use crate::scenarios::{converged, platform_of};
 use es_cluster::check::{Violation, check};
 use es_cluster::desired::Platform;
-use es_cluster::inventory::{Hold, HoldKind, InstanceObservation, Inventory, Observation, ProcessObservation};
+use es_cluster::inventory::{
+    Durations, Hold, HoldKind, InstanceObservation, Inventory, Observation, ProcessObservation,
+};
 use es_cluster::model::Name;
 use es_cluster::plan::{Plan, PlanInput, PlanOptions, Request, Step, StepKind, Wave, plan};
 use es_cluster::render::{self, Format, RolePlaces, ShownPlan, TextOptions};
@@ -116,7 +118,13 @@ fn a_longer_retention_comes_first_and_is_no_point_of_no_return() {
 fn every_format_says_what_is_deleted_and_how_much() {
     let (platform, inventory) = (&brokers(r#"retention "1d""#), &keeping_a_week());
     let (plan, report) = plan(&PlanInput { platform, inventory, options: &PlanOptions::default() });
-    let shown = ShownPlan { plan: &plan, report: &report, platform, places: &RolePlaces::new() };
+    let shown = ShownPlan {
+        plan: &plan,
+        report: &report,
+        platform,
+        durations: &Durations::default(),
+        places: &RolePlaces::new(),
+    };
     for format in Format::ALL {
         let text = render::plan(*format, &shown, &TextOptions::default());
         let text = text.split_whitespace().collect::<Vec<_>>().join(" ").to_lowercase();

@@ -4,7 +4,7 @@
 use crate::scale::{converged, fleet};
 use es_cluster::desired::Platform;
 use es_cluster::diff::{Change, FileDiff};
-use es_cluster::inventory::Observation;
+use es_cluster::inventory::{Durations, Observation};
 use es_cluster::model::{InstanceId, Name};
 use es_cluster::plan::{Plan, PlanInput, PlanOptions, PlanReport, Reason, Refusal, Warning, plan};
 use es_cluster::render::{self, Format, RolePlaces, ShownPlan, TextOptions};
@@ -29,7 +29,13 @@ impl Fleet {
 
     fn shown(&self, format: Format) -> String {
         let places = RolePlaces::new();
-        let shown = ShownPlan { plan: &self.plan, report: &self.report, platform: &self.platform, places: &places };
+        let shown = ShownPlan {
+            plan: &self.plan,
+            report: &self.report,
+            platform: &self.platform,
+            durations: &Durations::default(),
+            places: &places,
+        };
         render::plan(format, &shown, &TextOptions::default())
     }
 
@@ -64,7 +70,13 @@ fn a_thousand_hosts_with_the_same_change_fit_on_a_page() {
 fn narrow_terminals_get_narrow_lines() {
     let fleet = Fleet::of(120);
     let places = RolePlaces::new();
-    let shown = ShownPlan { plan: &fleet.plan, report: &fleet.report, platform: &fleet.platform, places: &places };
+    let shown = ShownPlan {
+        plan: &fleet.plan,
+        report: &fleet.report,
+        platform: &fleet.platform,
+        durations: &Durations::default(),
+        places: &places,
+    };
     for width in [0, 40, 60, 132] {
         let text = render::plan(Format::Text, &shown, &TextOptions { width, ..TextOptions::default() });
         // Lines of files and long names are never broken.

@@ -10,7 +10,7 @@ use crate::bad::Texts;
 use crate::cli::{folder, run};
 use crate::scenarios;
 use es_cluster::check::check;
-use es_cluster::inventory::Observation;
+use es_cluster::inventory::{Durations, Observation};
 use es_cluster::plan::{PlanInput, PlanOptions, plan};
 use es_cluster::render::{self, Format, ShownPlan};
 use std::collections::BTreeMap;
@@ -94,7 +94,13 @@ fn the_plan_of_the_example_on_fresh_hosts_is_what_an_operator_expects() {
     let needs = |id: &str| made.steps.iter().find(|step| step.id.0 == id).map(|step| &step.after).expect(id);
     assert_eq!(needs("start elasticsearch-master@node1"), needs("start elasticsearch-hot@node2"));
     let places = BTreeMap::new();
-    let shown = ShownPlan { plan: &made, report: &report, platform: &platform, places: &places };
+    let shown = ShownPlan {
+        plan: &made,
+        report: &report,
+        platform: &platform,
+        durations: &Durations::default(),
+        places: &places,
+    };
     let text = render::plan(Format::Text, &shown, &render::TextOptions::default());
     insta::assert_snapshot!("legacy_plan", scenarios::numbered(&scenarios::numbered(&text, 64), 12));
 }

@@ -163,6 +163,14 @@ impl Load {
         }
     }
 
+    /// The errors that the writer has met so far, each as the service or the connection gave it.
+    pub fn errors(&self) -> Vec<String> {
+        let services = self.services.iter().filter_map(|word| word.strip_prefix("--"));
+        let records = services.map(|service| fs::read_to_string(self.folder.join(format!("{service}.acked"))));
+        let records: String = records.map(|record| record.expect("the writer's record")).collect();
+        records.lines().filter_map(|line| Some(line.split_once(" error ")?.1.to_owned())).collect()
+    }
+
     /// Ends both tools. Writes must have gone on, and every acknowledged one must be there. Returns the reports of the
     /// watcher and the writer.
     pub fn finish(mut self) -> (Value, String) {

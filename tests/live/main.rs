@@ -87,4 +87,5 @@ mod units;
 mod upgrade;
 mod valkey;
 mod versions;
+mod waves;
 mod web;

@@ -1,6 +1,6 @@
 //! Partitions of real Kafka move: brokers join, leave and are lost.
 
-mod brokers;
+pub mod brokers;
 
 use crate::kraft::watched;
 use crate::lab::{Lab, alive, signal, until};

@@ -7,9 +7,9 @@ mod mermaid;
 mod svg;
 mod text;
 
-use super::fold;
 use super::step_group::{GroupKind, Pace, StepGroup, wave_name, wave_style};
 use super::step_groups::step_groups;
+use super::{fold, words};
 use crate::desired::Platform;
 use crate::diff::Change;
 use crate::graph::{self, Cycle, Stage, TierOrder};
@@ -214,6 +214,7 @@ fn instances_of_wave(entry: &StepGroup<'_>, several_roles: bool) -> String {
         _ if entry.take < 2 => String::new(),
         Pace::One => ", one by one".to_owned(),
         Pace::Some(count) => format!(", {count} at a time"),
+        Pace::Waves(count) => format!(", in {}", words::count(count, "wave")),
         Pace::All => ", together".to_owned(),
     };
     let canary = entry.kind == GroupKind::Roll(Some(Wave::Canary));

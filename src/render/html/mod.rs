@@ -15,8 +15,8 @@ use super::staged_steps::staged_lines;
 use super::step_group::StepGroup;
 use super::step_groups::step_groups;
 use super::words::count;
-use crate::desired::Platform;
-use crate::plan::{Outcome, Plan, PlanReport, Summary};
+use super::{ShownPlan, duration};
+use crate::plan::{Outcome, Plan, Summary};
 use data_encoding::BASE64;
 use groups::PageGroup;
 use minijinja::syntax::SyntaxConfig;
@@ -54,6 +54,8 @@ struct PlanPage {
     roles: Vec<String>,
     kinds: Vec<groups::FilterKind>,
     steps_summary: String,
+    /// The estimate, if earlier runs give one.
+    time: Option<String>,
     graph: Option<String>,
     staged: Vec<String>,
     steps: Vec<ListedStep>,
@@ -97,8 +99,8 @@ struct PageInput {
 }
 
 /// The plan with its report as a page.
-pub(super) fn html(plan: &Plan, report: &PlanReport, platform: &Platform) -> String {
-    let page = page(plan, report, platform);
+pub(super) fn html(shown: &ShownPlan<'_>) -> String {
+    let page = page(shown);
     let mut engine = Environment::new();
     engine.set_undefined_behavior(UndefinedBehavior::Strict);
     if let Ok(syntax) =
@@ -113,7 +115,8 @@ pub(super) fn html(plan: &Plan, report: &PlanReport, platform: &Platform) -> Str
         .unwrap_or_else(|mistake| format!("<!doctype html><p>The page could not be made: {:?}</p>\n", mistake.kind()))
 }
 
-fn page(plan: &Plan, report: &PlanReport, platform: &Platform) -> PlanPage {
+fn page(shown: &ShownPlan<'_>) -> PlanPage {
+    let ShownPlan { plan, report, platform, durations, .. } = *shown;
     let filters = PageFilters::new(plan, platform);
     let style = format!("{PALETTE_CSS}{GRAPH_CSS}{STYLE}");
     let entries = step_groups(plan);
@@ -145,6 +148,7 @@ fn page(plan: &Plan, report: &PlanReport, platform: &Platform) -> PlanPage {
         roles: filters.roles(),
         kinds: groups::kinds(&groups),
         steps_summary: steps_summary(plan, steps.len()),
+        time: duration::estimate(plan, durations),
         graph: graph.map(|graph| graph::embedded(&graph)),
         staged: staged_lines(plan),
         steps,

@@ -4,6 +4,7 @@ use super::place::PageFilters;
 use crate::inventory::visible;
 use crate::plan::GateKind;
 use crate::render::step_group::{GroupKind, StepGroup, wave_name, wave_style};
+use crate::render::waves::ZoneLine;
 use serde::Serialize;
 
 /// One entry of the list.
@@ -17,6 +18,7 @@ pub(super) struct ListedStep {
     /// The headline without the label.
     pub(super) head: String,
     actions: Vec<String>,
+    zones: Vec<ZoneLine>,
     notes: Vec<String>,
     pub(super) no_return: Vec<String>,
     hosts: String,
@@ -39,6 +41,7 @@ impl ListedStep {
         let head = visible(entry.head.strip_prefix(wave).unwrap_or(&entry.head).trim_start());
         let notes = entry.notes.iter().chain(&entry.reason).map(|note| visible(note)).collect();
         let no_return = entry.points_of_no_return().iter().map(|sentence| visible(sentence)).collect();
-        Self { number, kind, wave, head, actions: entry.actions.clone(), notes, no_return, hosts, roles }
+        let (actions, zones) = (entry.actions.clone(), entry.zones.clone());
+        Self { number, kind, wave, head, actions, zones, notes, no_return, hosts, roles }
     }
 }

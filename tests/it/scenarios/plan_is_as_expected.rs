@@ -7,7 +7,7 @@ use crate::{golden, schemas};
 use es_cluster::check::check;
 use es_cluster::desired::Platform;
 use es_cluster::diag;
-use es_cluster::inventory::{Inventory, Observation};
+use es_cluster::inventory::{Durations, Inventory, Observation};
 use es_cluster::model::{HostName, Name};
 use es_cluster::plan::{CommitOrder, Plan, PlanInput, PlanOptions, Request, Target, plan};
 use es_cluster::render::{self, Format, GraphFormat, RolePlaces, ShownPlan};
@@ -73,6 +73,7 @@ folders! {
     unsupervised,
     upgrade,
     wrong_data,
+    zones,
 }
 
 /// The scenarios that have golden files of every format. Together they show nearly all that a format can show: steps of
@@ -119,6 +120,8 @@ const SHOWN_ELSEWHERE: &[(&str, Format, &[&str])] = &[
     ),
     ("leftover-setting", Format::Junit, &[r#"<skipped message="&quot;off&quot; -&gt; null"/>"#]),
     ("nothing-to-do", Format::Html, &[r#"<span class="pill nothing">"#]),
+    ("zones", Format::Html, &[r#"<ol class="zones"><li><b>zone a</b> store-hot@node[2-4]</li><li><b>zone b</b>"#]),
+    ("zones", Format::Json, &[r#""together": { "zones": {"#, r#""by_rules": true"#]),
     ("nothing-to-do", Format::Markdown, &["**Nothing to do:**"]),
     ("one-that-moves", Format::Json, &[r#""host": "node1", "role": "alarm", "running": true }"#]),
     ("power-cut", Format::Json, &[r#""died": true"#]),
@@ -181,7 +184,13 @@ impl Scenario {
             assert_eq!(check(&made, &self.declared, &self.inventory), vec![], "the independent check finds nothing");
         }
         let places = places(&self.declared);
-        let shown = ShownPlan { plan: &made, report: &report, platform: &self.declared, places: &places };
+        let shown = ShownPlan {
+            plan: &made,
+            report: &report,
+            platform: &self.declared,
+            durations: &Durations::default(),
+            places: &places,
+        };
         let (mut differences, mut texts) = (Vec::new(), Vec::new());
         for format in Format::ALL {
             let text = render::plan(*format, &shown, &render::TextOptions::default());

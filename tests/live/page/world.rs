@@ -4,7 +4,7 @@ use es_cluster::cli::files::DiskFiles;
 use es_cluster::config;
 use es_cluster::desired::{self, Platform};
 use es_cluster::diag::Sources;
-use es_cluster::inventory::Inventory;
+use es_cluster::inventory::{Durations, Inventory};
 use es_cluster::lock::{Lock, LockKey, Locked};
 use es_cluster::model::Bundle;
 use es_cluster::model::Digest;
@@ -35,7 +35,13 @@ impl Page {
         let options = PlanOptions::default();
         let (made, report) = plan(&PlanInput { platform: &declared, inventory: &inventory, options: &options });
         let places = RolePlaces::new();
-        let shown = ShownPlan { plan: &made, report: &report, platform: &declared, places: &places };
+        let shown = ShownPlan {
+            plan: &made,
+            report: &report,
+            platform: &declared,
+            durations: &Durations::default(),
+            places: &places,
+        };
         let path = folder.path().join("plan.html");
         fs::write(&path, render::plan(Format::Html, &shown, &TextOptions::default())).expect("the page");
         Self { _folder: folder, path }

@@ -11,6 +11,12 @@ node.ingest: {{ "ingest" in node_roles }}
 {%- for key, value in (attr or {}) | items %}
 {{ "node.attr." ~ key }}: {{ value | string }}
 {%- endfor %}
+{%- if host.zone and zone_attribute not in (attr or {}) %}
+{{ zone_key }}: {{ host.zone }}
+{%- endif %}
+{%- if sets_awareness %}
+# Allocation awareness is {{ awareness }}, by a persistent setting of the cluster.
+{%- endif %}
 path.data: {{ dirs.all_data if dirs.all_data | length > 1 else dirs.data }}
 path.logs: "{{ dirs.log }}"
 network.host: "{{ host.address }}"

@@ -3,7 +3,7 @@
 use super::failure_report::FailureReport;
 use super::outcome::ApplyOutcome;
 use super::subject::EventSubject;
-use crate::model::{HostName, InstanceId, Name, ServiceName};
+use crate::model::{HostName, InstanceId, ServiceName, ZoneName};
 use crate::plan::{ActionKind, StepId};
 use serde::{Serialize, Serializer};
 use std::time::Duration;
@@ -54,12 +54,12 @@ pub enum EventKind {
     /// The next instance of a batch was chosen.
     Picked { step: StepId, instance: InstanceId, why: String },
     /// These instances were judged safe to stop together, and their stops begin.
-    Wave { step: StepId, service: ServiceName, zone: Option<Name>, instances: Vec<InstanceId> },
+    Wave { step: StepId, service: ServiceName, zone: Option<ZoneName>, instances: Vec<InstanceId> },
     /// Only `stopping` instances go in the next wave: for all `of` them `rule` does not hold, and `says` why.
     Split {
         step: StepId,
         service: ServiceName,
-        zone: Option<Name>,
+        zone: Option<ZoneName>,
         stopping: usize,
         of: usize,
         rule: String,

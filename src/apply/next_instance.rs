@@ -13,7 +13,7 @@ use super::subject::EventSubject;
 use super::wave::NextWave;
 use crate::host::Question;
 use crate::inventory::Verdict;
-use crate::model::{InstanceId, Name, ServiceName};
+use crate::model::{InstanceId, ServiceName, ZoneName};
 use crate::plan::{ActionKind, PickRule, Roll, Step, StepId, Together};
 use futures::future::join_all;
 use std::collections::BTreeSet;
@@ -34,13 +34,13 @@ pub(crate) struct PickStep<'a> {
 }
 
 impl PickStep<'_> {
-    fn zone_of(&self, id: &InstanceId) -> Option<&Name> {
+    fn zone_of(&self, id: &InstanceId) -> Option<&ZoneName> {
         self.together?.zone_of(id)
     }
 
     /// The candidates that are in the first zone, by name, that has any. Zones of leaders come after all others.
     fn of_next_zone<'r>(&self, mut candidates: Vec<&'r Roll>, leaders: &BTreeSet<InstanceId>) -> Vec<&'r Roll> {
-        let led: BTreeSet<&Name> = leaders.iter().filter_map(|leader| self.zone_of(leader)).collect();
+        let led: BTreeSet<&ZoneName> = leaders.iter().filter_map(|leader| self.zone_of(leader)).collect();
         let zones = candidates.iter().filter_map(|roll| self.zone_of(&roll.instance));
         if let Some(next) = zones.min_by_key(|zone| (led.contains(zone), *zone)) {
             candidates.retain(|roll| self.zone_of(&roll.instance) == Some(next));

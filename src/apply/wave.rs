@@ -13,7 +13,7 @@ use crate::desired::Instance;
 use crate::history::JournalRecord;
 use crate::host::HookTime;
 use crate::inventory::Verdict;
-use crate::model::{InstanceId, Name};
+use crate::model::{InstanceId, ZoneName};
 use crate::plan::{Action, ActionKind, Roll, Step};
 use futures::future::join_all;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -31,7 +31,7 @@ pub(crate) struct NextWave<'a> {
     pub(crate) step: &'a Step,
     /// Rolls of one role that may go together, the preferred ones first.
     pub(crate) candidates: &'a [&'a Roll],
-    pub(crate) zone: Option<&'a Name>,
+    pub(crate) zone: Option<&'a ZoneName>,
     pub(crate) limits: PartLimits,
 }
 

@@ -34,7 +34,7 @@ pub struct ObservedFlag {
 /// Chooses a part of the platform.
 #[derive(Debug, Clone, Args)]
 pub struct Selection {
-    /// Only this role, service, host or role@host; can be given several times.
+    /// Only this role, service, host, role@host or zone:NAME; can be given several times.
     #[arg(long, value_name = "TARGET")]
     pub only: Vec<String>,
     /// Leave out this dead host; its instances count as down. Can be given several times.
@@ -45,7 +45,7 @@ pub struct Selection {
 /// Flags that shape a plan.
 #[derive(Debug, Clone, Args)]
 pub struct PlanFlags {
-    /// Only this role, service, host or role@host; can be given several times.
+    /// Only this role, service, host, role@host or zone:NAME; can be given several times.
     #[arg(long, value_name = "TARGET")]
     pub only: Vec<String>,
     /// Leave out this dead host; its instances count as down. Can be given several times.
@@ -117,7 +117,7 @@ pub struct CommandFlags {
 /// Which instances a command acts on, and how.
 #[derive(Debug, Clone, Args)]
 pub struct Targets {
-    /// A role, a service, a host, role@host, or `all`.
+    /// A role, a service, a host, role@host, zone:NAME, or `all`.
     #[arg(value_name = "TARGET", required = true)]
     pub targets: Vec<String>,
     /// How the command is applied.

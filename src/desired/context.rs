@@ -15,7 +15,7 @@ pub(super) fn snake(name: &str) -> String {
 pub(super) fn host(host: &crate::model::HostSpec, prefix: &str) -> Json {
     json!({
         "name": host.name.as_str(), "address": host.address.value, "number": host.number, "labels": host.labels,
-        "prefix": prefix,
+        "prefix": prefix, "zone": host.zone,
     })
 }
 

@@ -22,7 +22,11 @@ impl Instance {
         // same value in another setting. `about.json` leaves out parameters without a value.
         let params = self.module.params.keys().map(|name| snake(name.as_str()));
         let values = params.map(|name| (name.clone(), earlier.names.get(&name).cloned().unwrap_or(Json::Null)));
-        live_value(live, &self.context.with(&Json::Object(values.collect()))).ok()?
+        let mut host = self.context.get("host")?;
+        let zone = earlier.names.get("host").and_then(|host| host.get("zone")).cloned().unwrap_or_default();
+        host.as_object_mut()?.insert("zone".to_owned(), zone);
+        let names = values.chain([("host".to_owned(), host)]).collect();
+        live_value(live, &self.context.with(&Json::Object(names))).ok()?
     }
 
     /// The names of these settings in a file: those that differ when the file is rendered with other values than the

@@ -62,7 +62,7 @@ pub use supervisor::SupervisordPaths;
 use crate::expr::Context;
 use crate::model::{
     Digest, FileConflicts, HostName, InstanceId, Module, Name, Processor, Rollout, RunAs, Secret, ServiceName,
-    SshOptions, SupervisorKind, TransportKind, Value, Version,
+    SshOptions, SupervisorKind, TransportKind, Value, Version, ZoneName,
 };
 use indexmap::IndexMap;
 use std::collections::{BTreeMap, BTreeSet};
@@ -163,7 +163,7 @@ pub struct DesiredHost {
     /// The declared processor, which its software is for.
     pub processor: Processor,
     /// The zone that it is in.
-    pub zone: Option<Name>,
+    pub zone: Option<ZoneName>,
     /// Software by folder name.
     pub software: BTreeMap<String, Arc<Software>>,
     /// The supervisor of its processes.

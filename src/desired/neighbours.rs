@@ -151,7 +151,9 @@ fn entry(draft: &InstanceDraft<'_>, exports: SharedValue) -> SharedValue {
         "version": draft.common.used.own.version.as_str(), "votes": draft.votes,
         "service_name": draft.role.service.as_str(),
     });
-    SharedValue::merged([exports, draft.common.params_for_others.clone(), SharedValue::new(&own)])
+    // Modules had parameters called `zone` before hosts had zones, and these still win.
+    let zone = SharedValue::new(&json!({ "zone": draft.host.zone }));
+    SharedValue::merged([exports, zone, draft.common.params_for_others.clone(), SharedValue::new(&own)])
 }
 
 fn first_of(endpoints: &[EndpointWithAccount]) -> Json {
@@ -197,7 +199,7 @@ fn external(
             });
             let context = common.with(&json!({
                 "cluster": { "name": cluster.name.as_str() }, "version": version, "instance": own,
-                "host": { "name": address, "address": address, "number": ordinal, "labels": {} },
+                "host": { "name": address, "address": address, "number": ordinal, "labels": {}, "zone": null },
             }));
             let exporter = Exporter {
                 module: Arc::clone(module),
@@ -210,7 +212,7 @@ fn external(
                 version: own_version.cloned(),
             };
             let endpoints = exporter.endpoints(mistakes);
-            let exports = SharedValue::new(&json!({ EXPORTS: first_of(&endpoints) }));
+            let exports = SharedValue::new(&json!({ EXPORTS: first_of(&endpoints), "zone": null }));
             let entry = SharedValue::merged([exports, for_others.clone(), SharedValue::new(&own)]);
             entries.push((role.module.value.clone(), entry));
             providers.add(&role.module.value, &role.service, endpoints);

@@ -9,8 +9,12 @@ use serde_json::Value;
 
 /// Compares the settings of one service with what its instances declare.
 pub(super) fn compare(platform: &Platform, service: &DesiredService, inventory: &Inventory, changes: &mut Vec<Change>) {
-    let Some(observed) = inventory.services.get(&service.name) else { return };
     let members: Vec<&Instance> = service.instances.iter().filter_map(|id| platform.declared.get(id)).collect();
+    let observed = inventory.services.get(&service.name);
+    if observed.is_none_or(|observed| observed.ready.is_empty() && observed.settings.is_empty()) {
+        changes.extend(before_start(inventory, service, &members));
+    }
+    let Some(observed) = observed else { return };
     for rule in &service.module.live {
         let mut add = |instance: Option<&Instance>, observed: Option<&Result<Value, String>>, should: Value| {
             let Some(mut is) = observed.and_then(|value| value.as_ref().ok()).cloned() else { return };
@@ -41,8 +45,37 @@ pub(super) fn compare(platform: &Platform, service: &DesiredService, inventory: 
     }
 }
 
+/// The settings of a service that is down which its files don't carry. It can't be asked, so they are written in any case.
+fn before_start(inventory: &Inventory, service: &DesiredService, members: &[&Instance]) -> Vec<Change> {
+    let change = |rule: &LiveSetting| {
+        let repair = wanted_by_all(inventory, members, rule)?;
+        let declared_before = |one: &&Instance| {
+            let seen = seen(inventory, one);
+            value_in(one, rule, seen?.current, seen).filter(|value| !value.is_null() && *value != repair)
+        };
+        let observed = members.iter().find_map(declared_before).unwrap_or_default();
+        let (service, setting) = (service.name.clone(), rule.setting.clone());
+        Some(Change::Setting { service, instance: None, setting, observed, repair })
+    };
+    service.module.live.iter().filter(|rule| rule.after_rollout && !rule.each).filter_map(change).collect()
+}
+
+/// What a setting should be that all instances must be able to take. One that can't, after a rollback, removes it.
+fn wanted_after_rollout(inventory: &Inventory, members: &[&Instance], rule: &LiveSetting) -> Option<Value> {
+    let is_stopped = |one: &Instance| hold(inventory, one).is_some_and(|hold| hold.what == HoldKind::Stopped);
+    let running = members.iter().filter(|one| !is_stopped(one));
+    let values: Vec<Option<Value>> = running.map(|one| wanted(inventory, one, rule)).collect();
+    if values.contains(&Some(Value::Null)) {
+        return Some(Value::Null);
+    }
+    values.into_iter().collect::<Option<Vec<Value>>>()?.into_iter().next()
+}
+
 /// What a setting of the whole service should be. Instances that were rolled back only decide when all were.
 fn wanted_by_all(inventory: &Inventory, members: &[&Instance], rule: &LiveSetting) -> Option<Value> {
+    if rule.after_rollout {
+        return wanted_after_rollout(inventory, members, rule);
+    }
     let (held, free): (Vec<&Instance>, _) = members.iter().partition(|one| hold(inventory, one).is_some());
     let deciding = if free.is_empty() { held } else { free };
     let values: Vec<Value> = deciding.into_iter().filter_map(|one| wanted(inventory, one, rule)).collect();

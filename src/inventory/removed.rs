@@ -6,7 +6,7 @@ use super::{InstanceObservation, Inventory, Observation, ProcessObservation};
 use crate::desired::{About, DesiredHost, DesiredProcess, DesiredService, Instance, Platform};
 use crate::expr::Context;
 use crate::model::{
-    Digest, InstanceId, Module, ModuleName, Name, RoleId, RunAs, SecretRef, ServiceName, Value, Version,
+    Digest, InstanceId, Module, ModuleName, Name, RoleId, RunAs, SecretRef, ServiceName, Value, Version, ZoneName,
 };
 use indexmap::IndexMap;
 use serde_json::{Map, Value as Json, json};
@@ -180,6 +180,8 @@ impl Platform {
         let label = names.get("instance").and_then(|instance| instance.get("label")).cloned().unwrap_or(Json::Null);
         let of_host = |name: &str| names.get("host").and_then(|host| host.get(name)).cloned().unwrap_or(Json::Null);
         let (number, labels) = (of_host("number"), of_host("labels"));
+        // A host without roles needs no zone in the file.
+        let zone = host.zone.clone().or_else(|| ZoneName::new(of_host("zone").as_str()?).ok());
         let first = self.services.get(service).and_then(|service| service.instances.first());
         let declared = first.and_then(|first| self.declared.get(first));
         let of_declared = |name: &str| declared.and_then(|declared| declared.context.get(name));
@@ -191,7 +193,7 @@ impl Platform {
             "cluster": { "name": self.cluster.as_str() },
             "host": {
                 "name": host.name.as_str(), "address": host.address, "number": number, "labels": labels,
-                "prefix": prefix,
+                "prefix": prefix, "zone": zone,
             },
             "instance": {
                 "name": id.to_string(), "role": role.as_str(), "label": label, "ordinal": about.ordinal,

@@ -1,14 +1,14 @@
 //! The waves that a step is expected to take. The run decides: it finds the leader, and splits a wave that is not safe.
 
 use super::{PickRule, Roll, StepKind};
-use crate::model::{InstanceId, Name};
+use crate::model::{InstanceId, ZoneName};
 use std::collections::BTreeMap;
 
 /// The candidates of a step that are in one zone, or all of them where waves do not go by zone.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ExpectedWaves<'a> {
     /// Their zone.
-    pub zone: Option<&'a Name>,
+    pub zone: Option<&'a ZoneName>,
     /// The candidates.
     pub instances: Vec<&'a InstanceId>,
     /// How many of them an earlier step changes as the canary.
@@ -21,7 +21,7 @@ impl StepKind {
     /// The waves of a step that goes by zone or by the safety rules, zone by zone. Empty for all other steps.
     pub fn expected_waves(&self) -> Vec<ExpectedWaves<'_>> {
         let Self::PickNext { candidates, budget, take, together: Some(together), .. } = self else { return Vec::new() };
-        let mut zones: BTreeMap<Option<&Name>, Vec<&InstanceId>> = BTreeMap::new();
+        let mut zones: BTreeMap<Option<&ZoneName>, Vec<&InstanceId>> = BTreeMap::new();
         for Roll { instance, .. } in candidates {
             zones.entry(together.zone_of(instance)).or_default().push(instance);
         }

@@ -1,8 +1,8 @@
 //! What a plan is made from.
 
-use crate::desired::{Instance, Platform};
+use crate::desired::{DesiredHost, Instance, Platform};
 use crate::inventory::{HostObservation, InstanceObservation, Inventory, Observation};
-use crate::model::{HostName, InstanceId, Name, RoleId, ServiceName};
+use crate::model::{HostName, InstanceId, Name, RoleId, ServiceName, ZoneName};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Everything that [`super::plan`] looks at.
@@ -104,13 +104,15 @@ pub enum Target {
     Role(RoleId),
     /// Everything on a host.
     Host(HostName),
+    /// Everything on the hosts of a zone, `zone:NAME`.
+    Zone(BTreeSet<HostName>),
     /// One instance, `role@host`.
     Instance(InstanceId),
 }
 
 /// A target that names nothing.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("`{text}` is neither a role, a service, a host, `role@host` nor `all`")]
+#[error("`{text}` is neither a role, a service, a host, `role@host`, `zone:NAME` nor `all`")]
 pub struct UnknownTarget {
     /// The text on the command line.
     pub text: String,
@@ -141,7 +143,14 @@ impl Target {
         if let Some(found) = platform.hosts.keys().find(|host| host.as_str() == text) {
             return Ok(Self::Host(found.clone()));
         }
+        let target_of = |host: &DesiredHost| host.zone.as_ref().map(|zone| format!("{}{zone}", ZoneName::PREFIX));
+        let in_zone = platform.hosts.values().filter(|host| target_of(host).as_deref() == Some(text));
+        let in_zone: BTreeSet<HostName> = in_zone.map(|host| host.name.clone()).collect();
+        if !in_zone.is_empty() {
+            return Ok(Self::Zone(in_zone));
+        }
         let names = platform.declared.keys().flat_map(|id| [id.to_string(), id.role.to_string(), id.host.to_string()]);
+        let names = names.chain(platform.hosts.values().filter_map(target_of));
         let names: BTreeSet<String> = names.chain(platform.services.keys().map(ToString::to_string)).collect();
         let nearest = crate::diag::nearest(text, names.iter().map(String::as_str)).map(str::to_owned);
         Err(UnknownTarget { text: text.to_owned(), nearest })
@@ -154,6 +163,7 @@ impl Target {
             Self::Service(name) => name == service,
             Self::Role(role) => *role == instance.role,
             Self::Host(host) => *host == instance.host,
+            Self::Zone(hosts) => hosts.contains(&instance.host),
             Self::Instance(id) => id == instance,
         }
     }

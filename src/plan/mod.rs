@@ -8,6 +8,7 @@
 mod action;
 mod action_kind;
 mod adoptions;
+mod after_rollout;
 mod all_rounds;
 mod budget;
 mod collect_facts;

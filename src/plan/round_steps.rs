@@ -7,7 +7,7 @@ use super::safety::Safety;
 use super::sequence::Sequence;
 use super::service::{Service, ServiceProgress};
 use super::waves::Pass;
-use super::{Note, Refusal, deletions, majority, membership, overrides, recreate, settings};
+use super::{Note, Refusal, after_rollout, deletions, majority, membership, overrides, recreate, settings};
 use crate::desired::DesiredService;
 use crate::graph::{self, Stages, TierOrder};
 use crate::model::{CanaryScope, HostName, InstanceId, ServiceName};
@@ -47,6 +47,7 @@ pub(super) fn plan(known: &Known<'_>, safety: &mut Safety, notes: &mut Vec<Note>
             planner.remove_instances();
             deletions::mark(known, planner.sequence.drafts_mut());
             let completed = planner.completed();
+            after_rollout::add(known, &completed, &mut planner.sequence, planner.safety);
             Some(RoundSteps { sequence: planner.sequence, completed })
         }
         (Err(cycle), _) | (_, Err(cycle)) => {

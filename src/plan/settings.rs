@@ -27,7 +27,8 @@ pub(super) fn add(
     sequence: &mut Sequence,
 ) -> bool {
     // Undo records come first: they restore what was there before.
-    let early = known.changes.iter().filter(|change| !is_late(change, service) && !deletes(known, change));
+    let waits = |change: &Change| is_late(change, service) || is_after_rollout(change, service);
+    let early = known.changes.iter().filter(|change| !waits(change) && !deletes(known, change));
     let mut drafts: Vec<StepDraft> = early.clone().filter_map(|change| service_draft(change, service)).collect();
     drafts.extend(majority::early(&known.input, service, up));
     drafts.extend(known.changes.iter().filter_map(|change| keeping_draft(known, change, service)));
@@ -112,8 +113,15 @@ fn is_late(change: &Change, service: &DesiredService) -> bool {
     service.module.settled.iter().any(|rule| rule.at_start && rule.setting == *setting)
 }
 
+/// Whether it gives a value to a setting of this service that needs the declared files on all instances.
+pub(super) fn is_after_rollout(change: &Change, service: &DesiredService) -> bool {
+    let Change::Setting { service: name, instance: None, setting, repair, .. } = change else { return false };
+    let mut rules = service.module.live.iter().filter(|rule| rule.after_rollout);
+    *name == service.name && !repair.is_null() && rules.any(|rule| rule.setting == *setting)
+}
+
 /// The step for a setting of the service as a whole.
-fn service_draft(change: &Change, service: &DesiredService) -> Option<StepDraft> {
+pub(super) fn service_draft(change: &Change, service: &DesiredService) -> Option<StepDraft> {
     match change {
         Change::UndoLeft { service: name, host, record, setting, .. } if *name == service.name => {
             let (host, record) = (host.clone(), record.clone());

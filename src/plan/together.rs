@@ -1,6 +1,6 @@
 //! Which candidates of a step may change at the same time, under `batch "zone"` and `batch "safe"`.
 
-use crate::model::{HostName, InstanceId, Name};
+use crate::model::{HostName, InstanceId, ZoneName};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 pub struct Together {
     /// The zone of each candidate's host: a wave stays in one zone. Absent when any candidates may go together.
     #[serde(skip_serializing_if = "BTreeMap::is_empty", default)]
-    pub zones: BTreeMap<HostName, Name>,
+    pub zones: BTreeMap<HostName, ZoneName>,
     /// The safety rules judge each wave as a whole, right before its stops, and split it if it is not safe. Such a wave
     /// counts as one instance for `max-unavailable`.
     pub by_rules: bool,
@@ -21,7 +21,7 @@ pub struct Together {
 
 impl Together {
     /// The zone of a candidate, if waves go by zone.
-    pub fn zone_of(&self, candidate: &InstanceId) -> Option<&Name> {
+    pub fn zone_of(&self, candidate: &InstanceId) -> Option<&ZoneName> {
         self.zones.get(&candidate.host)
     }
 }

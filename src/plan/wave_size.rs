@@ -4,7 +4,7 @@ use super::budget::{Voters, judge_budget};
 use super::facts::{ChangeLevel, Facts};
 use super::service::Service;
 use super::{Note, Together};
-use crate::model::{Batch, HostName, Name};
+use crate::model::{Batch, HostName, Name, ZoneName};
 use std::collections::BTreeMap;
 
 /// The limits of the waves of a role.
@@ -48,7 +48,12 @@ impl Service<'_, '_> {
     }
 
     /// Waves that the module's rules judge. Voters keep their majority.
-    fn limited_by_rules(&self, candidates: &[&Facts<'_>], wanted: u32, zones: BTreeMap<HostName, Name>) -> WaveSize {
+    fn limited_by_rules(
+        &self,
+        candidates: &[&Facts<'_>],
+        wanted: u32,
+        zones: BTreeMap<HostName, ZoneName>,
+    ) -> WaveSize {
         let spare = u32::try_from(Voters::of(self.known, self.declared, &self.up).spare()).unwrap_or(u32::MAX).max(1);
         let votes = |facts: &&Facts<'_>| facts.declared.votes;
         let budget = if candidates.iter().all(votes) { wanted.min(spare) } else { wanted };
@@ -59,7 +64,7 @@ impl Service<'_, '_> {
         WaveSize { budget, together: Some(Together { zones, by_rules: true, voters }) }
     }
 
-    fn zones_of(&self, candidates: &[&Facts<'_>]) -> BTreeMap<HostName, Name> {
+    fn zones_of(&self, candidates: &[&Facts<'_>]) -> BTreeMap<HostName, ZoneName> {
         let hosts = candidates.iter().filter_map(|facts| self.known.input.platform.hosts.get(&facts.id().host));
         hosts.filter_map(|host| Some((host.name.clone(), host.zone.clone()?))).collect()
     }
@@ -80,13 +85,13 @@ impl Service<'_, '_> {
 }
 
 /// Waves that stay in one zone, and within `max-unavailable`.
-fn by_zone(zones: BTreeMap<HostName, Name>) -> Option<Together> {
+fn by_zone(zones: BTreeMap<HostName, ZoneName>) -> Option<Together> {
     (!zones.is_empty()).then_some(Together { zones, by_rules: false, voters: None })
 }
 
 /// The number of hosts in the zone that has the most.
-fn largest_zone(zones: &BTreeMap<HostName, Name>) -> Option<usize> {
-    let mut sizes: BTreeMap<&Name, usize> = BTreeMap::new();
+fn largest_zone(zones: &BTreeMap<HostName, ZoneName>) -> Option<usize> {
+    let mut sizes: BTreeMap<&ZoneName, usize> = BTreeMap::new();
     for zone in zones.values() {
         *sizes.entry(zone).or_default() += 1;
     }

@@ -6,6 +6,7 @@ mod processor;
 mod share;
 mod value;
 mod version;
+mod zone;
 
 pub use digest::{BadDigest, Digest};
 pub use names::{BadName, HostName, InstanceId, ModuleName, Name, RoleId, ServiceName, is_name};
@@ -13,3 +14,4 @@ pub use processor::Processor;
 pub use share::Share;
 pub use value::{SecretRef, Value};
 pub use version::{BadVersion, Version};
+pub use zone::{BadZoneName, ZoneName};

@@ -98,7 +98,7 @@ fn the_estimate_compares_waves_with_a_rollout_one_by_one() {
     platform.rollout.batch = Batch::Zone { up_to: None };
     platform.rollout.soak = Duration::ZERO;
     for (host, declared) in &mut platform.hosts {
-        declared.zone = Some(name(&host.as_str()[..1]));
+        declared.zone = crate::model::ZoneName::new(&host.as_str()[..1]).ok();
     }
     let (plan, report) =
         plan(&PlanInput { platform: &platform, inventory: &inventory, options: &PlanOptions::default() });

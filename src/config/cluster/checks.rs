@@ -35,6 +35,7 @@ pub(super) fn check(
     super::accept_checks::check(cluster, cx);
     super::batch::check_zones(cluster.rollout.batch, &cluster.hosts, &cluster.roles, cx);
     super::ids::check(cluster, modules, cx);
+    super::zones::check(cluster, modules, cx);
     super::folders::check(cluster, modules, cx);
     super::continued::check(cluster, modules, broken, cx);
     if all_versions {

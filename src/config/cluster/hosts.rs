@@ -5,10 +5,10 @@ use crate::config::read::range::{self, MOST_HOSTS};
 use crate::config::read::report::{duplicate, quoted, shown};
 use crate::config::read::values::{ExpectedValue, FromKdl};
 use crate::config::read::{
-    Cx, Part, any_child, child, name, node, node_name, of, one_of, parts, path, prop, props, span, text,
+    Cx, Part, any_child, child, node, node_name, of, one_of, parts, path, prop, props, span, text,
 };
 use crate::diag::{Code, Diag, Span, Spanned};
-use crate::primitives::{HostName, Name, Processor};
+use crate::primitives::{HostName, Processor, ZoneName};
 use core::net::IpAddr;
 use indexmap::IndexMap;
 
@@ -20,6 +20,8 @@ node! {
         address: Spanned<String> = prop("address", text().is(ADDRESS).spanned()).needed(),
         /// The id of its instances.
         number: Option<Spanned<u32>> = prop("number", of().spanned()).optional("the number at the end of its name"),
+        /// Is added to the number of each host, where the names of several ranges end in the same numbers.
+        number_offset: Option<u32> = prop("number-offset", of()).optional("0"),
         /// The folder for all files of es_cluster.
         prefix: Option<Spanned<String>> =
             prop("prefix", path().spanned()).optional("that of `cluster`; a sandbox host has its own"),
@@ -29,7 +31,7 @@ node! {
         /// Its processor, which chooses its software.
         processor: Option<Processor> = prop("processor", one_of(&Processor::NAMES)).optional("that of `cluster`"),
         /// Its zone: hosts that can fail together, such as a rack or a data centre.
-        zone: Option<Name> = prop("zone", name()).optional("none"),
+        zone: Option<ZoneName> = prop("zone", of()).optional("none"),
         /// A label for selectors: `on="label:disk=ssd"`.
         labels: IndexMap<String, String> = labels(),
         /// How to connect to this host. The `ssh` of `cluster`, then `~/.ssh/config`, supply the rest.
@@ -84,10 +86,10 @@ pub struct HostSpec {
     /// The processor that its software is for.
     pub processor: Processor,
     /// The zone that it is in.
-    pub zone: Option<Name>,
+    pub zone: Option<ZoneName>,
     /// Labels for selectors.
     pub labels: IndexMap<String, String>,
-    /// The number in its own name (`node7` → 7).
+    /// The number in its own name (`node7` → 7), plus its `number-offset`.
     pub number: Option<u32>,
 }
 
@@ -256,7 +258,9 @@ impl HostNode {
             processor: self.processor.unwrap_or(cluster.processor),
             zone: self.zone.clone(),
             labels: self.labels.clone(),
-            number: number.or_else(|| range::number_in(name)),
+            number: number
+                .or_else(|| range::number_in(name))
+                .and_then(|own| own.checked_add(self.number_offset.unwrap_or(0))),
         })
     }
 }

@@ -8,7 +8,7 @@ use crate::config::module::{FileContent, Module};
 use crate::config::read::Cx;
 use crate::diag::{Code, Diag, Span};
 use crate::primitives::{HostName, ModuleName, ServiceName};
-use indexmap::IndexMap;
+use indexmap::{IndexMap, IndexSet};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -54,14 +54,54 @@ pub(super) fn check(cluster: &Cluster, modules: &IndexMap<ModuleName, Arc<Module
             }
         }
     }
+    let mut ranges = RepeatedRanges::of(cluster);
     for (service, ids) in &services {
         let free = ids.keys().next_back().map_or(1, |highest| highest.saturating_add(1));
         for (id, holders) in ids {
             let Some((first, others)) = holders.split_first() else { continue };
             for other in others {
-                cx.report(twice(service, *id, free, [first, other]));
+                if !ranges.is_cause(first, other) {
+                    cx.report(twice(service, *id, free, [first, other]));
+                } else if let Some(offset) = ranges.new_offset(other.host) {
+                    let help = format!("add number-offset={offset} to the hosts of this range");
+                    cx.report(twice(service, *id, free, [first, other]).help(help));
+                }
             }
         }
+    }
+}
+
+/// Ranges whose names end in the numbers of other hosts, such as `a[1-30]` and `b[1-30]`. Each is reported once.
+struct RepeatedRanges {
+    /// How many hosts each node of `hosts` has.
+    sizes: IndexMap<Span, usize>,
+    /// A power of ten above all numbers, so that a range can grow.
+    step: u32,
+    reported: IndexSet<Span>,
+}
+
+impl RepeatedRanges {
+    fn of(cluster: &Cluster) -> Self {
+        let mut sizes = IndexMap::new();
+        for host in cluster.hosts.values() {
+            *sizes.entry(host.name.span).or_default() += 1;
+        }
+        let highest = cluster.hosts.values().filter_map(|host| host.number).max().unwrap_or(0);
+        let step = 10_u32.saturating_pow(highest.max(10).ilog10() + 1);
+        Self { sizes, step, reported: IndexSet::new() }
+    }
+
+    fn is_cause(&self, first: &Holder<'_>, other: &Holder<'_>) -> bool {
+        let has_own_id = |holder: &Holder<'_>| holder.role.ids.own.contains_key(&holder.host.name.value);
+        let is_range = self.sizes.get(&other.host.name.span).is_some_and(|size| *size > 1);
+        let repeats = first.host.number == other.host.number && first.host.name.span != other.host.name.span;
+        is_range && repeats && !has_own_id(first) && !has_own_id(other)
+    }
+
+    /// An offset that makes the numbers of the host's range unique; `None` if the range has got one.
+    fn new_offset(&mut self, host: &HostSpec) -> Option<u32> {
+        let is_new = self.reported.insert(host.name.span);
+        is_new.then(|| self.step.saturating_mul(u32::try_from(self.reported.len()).unwrap_or(u32::MAX)))
     }
 }
 

@@ -35,6 +35,7 @@ mod selectors;
 mod ssh;
 mod supervisor;
 mod versions;
+mod zones;
 
 pub use accept::AcceptedEdit;
 pub use batch::Batch;

@@ -1,14 +1,14 @@
-//! Selectors that pick from the hosts: names, ranges and labels.
+//! Selectors that pick from the hosts: names, ranges, labels and zones.
 
 use super::hosts::{HostSpec, Hosts};
 use crate::config::read::Cx;
 use crate::config::read::range::{self, MOST_HOSTS};
 use crate::config::read::report::{listed, quoted, shown, suggest};
 use crate::diag::{Code, Diag, Span, Spanned, nearest};
-use crate::primitives::HostName;
-use indexmap::IndexMap;
+use crate::primitives::{HostName, ZoneName};
+use indexmap::{IndexMap, IndexSet};
 
-/// The hosts of a selector (names, ranges, `label:key=value`), each once, in the order of the selector.
+/// The hosts of a selector (names, ranges, `label:key=value`, `zone:name`), each once, in the order of the selector.
 pub(super) fn select(selector: &Spanned<String>, hosts: &Hosts, cx: &Cx) -> Vec<Spanned<HostName>> {
     let mut picked: IndexMap<HostName, Spanned<HostName>> = IndexMap::new();
     if range::parts(selector).is_empty() {
@@ -29,9 +29,10 @@ pub(super) fn select(selector: &Spanned<String>, hosts: &Hosts, cx: &Cx) -> Vec<
             cx.report(diag.label("one too many").help("name every host once"));
             break;
         }
-        let names = match part.strip_prefix("label:") {
-            Some(label) => by_label(label, span, hosts, cx),
-            None => by_name(part, span, hosts, cx),
+        let names = match (part.strip_prefix("label:"), part.strip_prefix(ZoneName::PREFIX)) {
+            (Some(label), _) => by_label(label, span, hosts, cx),
+            (_, Some(zone)) => by_zone(zone, span, hosts, cx),
+            (None, None) => by_name(part, span, hosts, cx),
         };
         for name in names {
             picked.entry(name.clone()).or_insert_with(|| Spanned::new(name, selector.span));
@@ -58,6 +59,22 @@ fn by_label(label: &str, span: Span, hosts: &Hosts, cx: &Cx) -> Vec<HostName> {
         let known: Vec<&str> = known.iter().map(String::as_str).collect();
         let diag = Diag::at(Code::Unresolved, span, format!("no host has the label `{}`", shown(label)));
         cx.report(suggest(diag, label, &known, "no such label"));
+    }
+    found
+}
+
+fn by_zone(zone: &str, span: Span, hosts: &Hosts, cx: &Cx) -> Vec<HostName> {
+    let is_in_zone = |host: &&HostSpec| host.zone.as_ref().is_some_and(|own| own.as_str() == zone);
+    let found: Vec<HostName> = hosts.all.values().filter(is_in_zone).map(|host| host.name.value.clone()).collect();
+    if found.is_empty() && hosts.whole && !hosts.all.is_empty() {
+        let known: IndexSet<&str> =
+            hosts.all.values().filter_map(|host| host.zone.as_ref()).map(ZoneName::as_str).collect();
+        let diag = Diag::at(Code::Unresolved, span, format!("no host is in the zone `{}`", shown(zone)));
+        cx.report(if known.is_empty() {
+            diag.label("no host has a zone").help("write zone=\"NAME\" after the address of each host")
+        } else {
+            suggest(diag, zone, &Vec::from_iter(known), "no such zone")
+        });
     }
     found
 }

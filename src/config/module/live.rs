@@ -25,6 +25,9 @@ node! {
         each: bool = flag("each"),
         /// The value is a map of settings that are written together; an entry that is `none` is left as it is.
         by_entry: bool = flag("by-entry"),
+        /// A value of the whole service needs the declared files on all instances: it is set last, also at the first start,
+        /// and removed first.
+        after_rollout: bool = flag("after-rollout"),
     }
 }
 

@@ -48,7 +48,7 @@ pub(super) const CHANGE: &[&str] = &["from", "to"];
 pub(super) const FILES: &[&str] = &["was", "earlier"];
 
 /// In `upgrade`.
-pub(super) const STEP: &[&str] = &["from", "to", "found", "was", "earlier", "ran_with", "leaving", "running"];
+pub(super) const STEP: &[&str] = &["from", "to", "found", "was", "earlier", "ran_with", "leaving", "running", "config"];
 
 /// In `consequences`.
 pub(super) const CONSEQUENCE: &[&str] = &["value", "observed", "wanted", "written", "was", "earlier", "ran_with"];

@@ -49,7 +49,7 @@ node! {
     pub struct UpgradeStep in Scope {
         /// Its name.
         name: Name = arg("NAME", name()).called("the rule's name").needed(),
-        /// The condition, over `from`, `to`, `found`, `was`, `leaving` (ids of removed instances), `running` (how many
+        /// The condition, over `from`, `to`, `found`, `was`, `config`, `leaving` (ids of removed instances), `running` (how many
         /// run) and an instance's context.
         when: Expr = prop("if", expr(names::STEP)).older("when").needed(),
         /// Why.

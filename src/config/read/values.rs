@@ -1,7 +1,7 @@
 //! How single KDL values become typed ones: numbers, texts, versions, sizes, durations.
 
 use crate::diag::{Code, Diag, Span};
-use crate::primitives::{HostName, ModuleName, Name, Share, Value, Version, is_name};
+use crate::primitives::{HostName, ModuleName, Name, Share, Value, Version, ZoneName, is_name};
 use kdl::KdlValue;
 use std::time::Duration;
 
@@ -193,6 +193,16 @@ named! {
     Name, "a name of lowercase letters, digits, '-', '_' and '.'";
     HostName, "a host name of lowercase letters, digits, '-', '_' and '.'";
     ModuleName, "a module's name";
+}
+
+impl FromKdl for ZoneName {
+    const WHAT: &'static str = "the name of a zone, such as \"eu-west-1a\"";
+    fn from_kdl(raw: &Raw<'_>) -> Result<Self, ExpectedValue> {
+        let text = text(raw, || ExpectedValue::new(Self::WHAT))?;
+        Self::new(text).map_err(|bad| {
+            ExpectedValue { code: Code::BadName, ..ExpectedValue::new(Self::WHAT) }.help(bad.to_string())
+        })
+    }
 }
 
 impl FromKdl for Duration {

@@ -64,7 +64,10 @@ fn the_template_context_matches_the_documentation() {
     let context = json_of(instance(&platform, "store-hot@node2"));
     let expected = json!({
         "cluster": {"name": "tiny"},
-        "host": {"name": "node2", "address": "10.0.0.2", "number": 2, "labels": {"rack": "a"}, "prefix": "/opt/tiny"},
+        "host": {
+            "name": "node2", "address": "10.0.0.2", "number": 2, "labels": {"rack": "a"}, "prefix": "/opt/tiny",
+            "zone": null,
+        },
         "instance": {"name": "store-hot@node2", "role": "store-hot", "label": "hot", "ordinal": 2, "tier": "data"},
         "version": "6.7.0",
         "conf": "/opt/tiny/conf/store-hot/current",

@@ -294,7 +294,7 @@ fn check_each_role_serves(
     let mut roles = instances.iter().map(|instance| &instance.id.role);
     // The only instance of a role has to stop at some time.
     match roles.find(|role| !seen.insert(*role) && !serving.contains(role)) {
-        Some(role) => Err(StopObjection::too_many("outage", format!("no instance of {role} would serve"))),
+        Some(role) => Err(StopObjection::too_many(Refusal::OUTAGE, format!("no instance of {role} would serve"))),
         None => Ok(()),
     }
 }

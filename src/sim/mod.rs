@@ -14,7 +14,7 @@ mod interrupted;
 mod machine;
 mod observe;
 mod old_unit;
-
+mod placement;
 mod services;
 mod shortcuts;
 mod trace;
@@ -23,6 +23,7 @@ mod world;
 pub use behaviour::Behaviour;
 pub use faults::{Crash, FaultTime, Faults, GenerationFault};
 pub use machine::{Data, Generation, SimInstance, SimMachine, SimProcess, SimUnit};
+pub use placement::{DataPiece, PLACEMENT_RULE};
 pub use trace::{Effect, Traced};
 
 use crate::desired::Platform;
@@ -120,6 +121,11 @@ impl SimCluster {
         if let Some(machine) = world.settled().hosts.get_mut(host) {
             machine.reboot(supervisor, &pids);
         }
+    }
+
+    /// Places more data.
+    pub fn place(&self, pieces: impl IntoIterator<Item = DataPiece>) {
+        self.world().placement.extend(pieces);
     }
 
     /// A setting of a service.

@@ -2,6 +2,7 @@
 
 use super::SimCluster;
 use super::faults::FaultTime;
+use super::placement::{PLACEMENT_RULE, keeps_enough_copies};
 use super::trace::Effect;
 use crate::host::{HookTime, Question, Services};
 use crate::inventory::Verdict;
@@ -52,6 +53,12 @@ impl Services for SimServices {
                 if world.faults.never_safe.contains(rule) =>
             {
                 verdict(Err(format!("{rule} never holds")))
+            }
+            Question::Safe { instance, rule } if rule.as_str() == PLACEMENT_RULE => {
+                verdict(keeps_enough_copies(&world.placement, std::slice::from_ref(instance)))
+            }
+            Question::SafeTogether { instances, rule } if rule.as_str() == PLACEMENT_RULE => {
+                verdict(keeps_enough_copies(&world.placement, instances))
             }
             Question::Safe { instance, .. } => verdict(world.safe_to_stop(instance)),
             Question::SafeTogether { instances, .. } => {

@@ -3,6 +3,7 @@
 use super::behaviour::Behaviour;
 use super::faults::{FaultTime, Faults, GenerationFault};
 use super::machine::{Generation, SimMachine, SimProcess};
+use super::placement::DataPiece;
 use super::trace::{Effect, Traced};
 use crate::desired::Platform;
 use crate::inventory::version_of;
@@ -22,6 +23,7 @@ pub(crate) struct SimWorld {
     pub(crate) hosts: BTreeMap<HostName, SimMachine>,
     pub(crate) members: BTreeMap<InstanceId, SimMember>,
     pub(crate) settings: BTreeMap<(ServiceName, Name), Value>,
+    pub(crate) placement: Vec<DataPiece>,
     pub(crate) trace: Vec<Traced>,
     pub(crate) operations: usize,
     /// Instances that are being drained, and since when.
@@ -70,6 +72,7 @@ impl SimWorld {
             hosts: BTreeMap::new(),
             members: BTreeMap::new(),
             settings: BTreeMap::new(),
+            placement: Vec::new(),
             trace: Vec::new(),
             operations: 0,
             excluded: BTreeMap::new(),

@@ -91,3 +91,4 @@ mod tidy;
 mod unhealthy;
 mod usage;
 mod vendor_sites;
+mod waves;

@@ -8,6 +8,7 @@ use crate::platform::drive::{
 };
 use crate::platform::spec::{Change, Spec, example};
 use crate::platform::watch::Watch;
+use crate::platform::zoned::{Zoned, piece};
 use es_cluster::apply::{Mutation, RunEnd};
 use es_cluster::desired::Platform;
 use es_cluster::host::Claim;
@@ -18,7 +19,7 @@ use futures::future::LocalBoxFuture;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-const ALL: [Mutation; 17] = [
+const ALL: [Mutation; 18] = [
     Mutation::SoakSkipped,
     Mutation::GateIgnored,
     Mutation::EdgeDropped,
@@ -32,6 +33,7 @@ const ALL: [Mutation; 17] = [
     Mutation::LockIgnored,
     Mutation::JournalAfterEffect,
     Mutation::SafetyIgnored,
+    Mutation::ZonesTrusted,
     Mutation::StaleIgnored,
     Mutation::CheckIgnored,
     Mutation::HoldForgotten,
@@ -68,13 +70,14 @@ async fn changed(spec: &Spec, change: Change, seed: u64) -> (SimCluster, Platfor
 /// The violations of the first scenario in which this executor errs; none for the right one. The longest comes last.
 async fn found(how: &How) -> Vec<String> {
     let (example, batches) = (example(), batches());
-    let scenarios: [LocalBoxFuture<'_, Vec<String>>; 11] = [
+    let scenarios: [LocalBoxFuture<'_, Vec<String>>; 12] = [
         Box::pin(from_nothing(how)),
         Box::pin(change_of(&example, Change::Version(1), 1, how)),
         Box::pin(change_of(&example, Change::Conf(0, 0), 2, how)),
         Box::pin(change_of(&example, Change::Conf(0, 0), 3, how)),
         Box::pin(change_of(&example, Change::Conf(0, 0), 4, how)),
         Box::pin(change_of(&batches, Change::Conf(1, 0), 5, how)),
+        Box::pin(badly_placed(how)),
         Box::pin(bad_canary(how)),
         Box::pin(at_the_same_time(how)),
         Box::pin(wrong_plans(how)),
@@ -113,6 +116,13 @@ async fn change_of(spec: &Spec, change: Change, seed: u64, how: &How) -> Vec<Str
     drive::settle(&cluster).await;
     found.extend(left_to_do(&cluster, &platform).await);
     found
+}
+
+/// Both copies of a piece of data are in one zone.
+async fn badly_placed(how: &How) -> Vec<String> {
+    let zoned = Zoned { pieces: vec![piece("logs-0", [2, 3], 1)], ..Zoned::new("abb") };
+    let (cluster, platform) = zoned.changed(behaviour(), 7).await;
+    zoned.violations(&behaviour(), &converge(&cluster, &platform, how).await.trace)
 }
 
 async fn bad_canary(how: &How) -> Vec<String> {

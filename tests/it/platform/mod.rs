@@ -5,3 +5,4 @@ pub(crate) mod declare;
 pub(crate) mod drive;
 pub(crate) mod spec;
 pub(crate) mod watch;
+pub(crate) mod zoned;

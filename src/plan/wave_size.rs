@@ -17,6 +17,11 @@ pub(super) struct WaveSize {
 
 impl WaveSize {
     pub(super) const ONE: Self = Self { budget: 1, together: None };
+
+    /// Waves that no rule judges as a whole. Each stays in one of the zones, if there are any.
+    fn unjudged(budget: u32, zones: BTreeMap<HostName, ZoneName>) -> Self {
+        Self { budget, together: (!zones.is_empty()).then_some(Together { zones, by_rules: false, voters: None }) }
+    }
 }
 
 impl Service<'_, '_> {
@@ -28,40 +33,34 @@ impl Service<'_, '_> {
         if batch.asks_rules() {
             wanted = wanted.min(largest_zone(&zones).unwrap_or(take)).min(take);
         }
-        let mut budget = u32::try_from(wanted).unwrap_or(u32::MAX);
-        if candidates.iter().any(|facts| facts.level == ChangeLevel::Restart) {
-            let wanted = budget;
-            budget = judge_budget(self.known, self.declared, &self.up, candidates, wanted, self.safety);
-            if batch.asks_rules() && wanted > 1 {
-                if let Some(rule) = self.waived_rule() {
-                    budget = 1;
-                    self.note_once(Note::OneAtATime { service: self.declared.name.clone(), waived: rule });
-                } else if self.declared.module.rolling.stops_together {
-                    return self.limited_by_rules(candidates, wanted, zones);
-                } else if budget < wanted {
-                    let module = self.declared.module.name.value.clone();
-                    self.note_once(Note::SmallWaves { service: self.declared.name.clone(), module, most: budget });
-                }
-            }
+        let wanted = u32::try_from(wanted).unwrap_or(u32::MAX);
+        if candidates.iter().all(|facts| facts.level != ChangeLevel::Restart) {
+            return WaveSize::unjudged(wanted, zones);
         }
-        WaveSize { budget, together: by_zone(zones) }
+        let budget = judge_budget(self.known, self.declared, &self.up, candidates, wanted, self.safety);
+        let votes = |facts: &&Facts<'_>| facts.declared.votes;
+        let voters = candidates.iter().any(votes).then(|| self.spare_voters());
+        let possible = voters.filter(|_| candidates.iter().all(votes)).map_or(wanted, |spare| spare.min(wanted));
+        if !batch.asks_rules() || possible == 1 {
+            return WaveSize::unjudged(budget, zones);
+        }
+        let (service, module) = (self.declared.name.clone(), &self.declared.module);
+        if let Some(waived) = self.waived_rule() {
+            self.note_once(Note::OneAtATime { service, waived });
+            return WaveSize::unjudged(1, zones);
+        }
+        if module.rolling.stops_together {
+            return WaveSize { budget: possible, together: Some(Together { zones, by_rules: true, voters }) };
+        }
+        if budget < possible {
+            self.note_once(Note::SmallWaves { service, module: module.name.value.clone(), most: budget });
+        }
+        WaveSize::unjudged(budget, zones)
     }
 
-    /// Waves that the module's rules judge. Voters keep their majority.
-    fn limited_by_rules(
-        &self,
-        candidates: &[&Facts<'_>],
-        wanted: u32,
-        zones: BTreeMap<HostName, ZoneName>,
-    ) -> WaveSize {
-        let spare = u32::try_from(Voters::of(self.known, self.declared, &self.up).spare()).unwrap_or(u32::MAX).max(1);
-        let votes = |facts: &&Facts<'_>| facts.declared.votes;
-        let budget = if candidates.iter().all(votes) { wanted.min(spare) } else { wanted };
-        if budget == 1 {
-            return WaveSize { budget, together: by_zone(zones) };
-        }
-        let voters = candidates.iter().any(votes).then_some(spare);
-        WaveSize { budget, together: Some(Together { zones, by_rules: true, voters }) }
+    /// How many voters may stop together. At least 1, so that a refused plan can be shown.
+    fn spare_voters(&self) -> u32 {
+        u32::try_from(Voters::of(self.known, self.declared, &self.up).spare()).unwrap_or(u32::MAX).max(1)
     }
 
     fn zones_of(&self, candidates: &[&Facts<'_>]) -> BTreeMap<HostName, ZoneName> {
@@ -82,11 +81,6 @@ impl Service<'_, '_> {
             self.notes.push(note);
         }
     }
-}
-
-/// Waves that stay in one zone, and within `max-unavailable`.
-fn by_zone(zones: BTreeMap<HostName, ZoneName>) -> Option<Together> {
-    (!zones.is_empty()).then_some(Together { zones, by_rules: false, voters: None })
 }
 
 /// The number of hosts in the zone that has the most.

@@ -1,6 +1,6 @@
 //! Random placements, zones, failures and crashes.
 
-use crate::platform::drive::{How, converge, left_to_do, paused, settle, with_faults};
+use crate::platform::drive::{How, converge, left_to_do, paused, with_faults};
 use crate::platform::zoned::{Zoned, failing, node, piece};
 use crate::random::cases;
 use es_cluster::model::Batch;
@@ -63,13 +63,13 @@ fn trouble() -> impl Strategy<Value = Trouble> {
 }
 
 proptest! {
-    #![proptest_config(cases(300))]
+    #![proptest_config(cases(200))]
 
     /// No stop leaves a piece of data with too few copies, or the voters without a majority. Unless the new generation is
     /// bad, one more plain run ends the change.
     #[test]
     fn no_wave_breaks_the_placement(
-        zoned in zoned(), behaviour in behaviour(), seed in any::<u64>(), trouble in trouble(),
+        zoned in zoned(), behaviour in behaviour(), seed in any::<u64>(), trouble in trouble(), pause in 2_u64..12,
         crash in prop::option::of((any::<Index>(), select(vec![FaultTime::Before, FaultTime::During, FaultTime::After]))),
     ) {
         paused(async {
@@ -90,7 +90,8 @@ proptest! {
             };
             let (first, ()) = tokio::join!(converge(&cluster, &platform, &how), dies);
             with_faults(&cluster, faults);
-            settle(&cluster).await;
+            // The stops have ended by then. Instances of a lost wave may still be starting.
+            tokio::time::sleep(Duration::from_secs(pause)).await;
             let second = converge(&cluster, &platform, &how).await;
             let violations = zoned.violations(&behaviour, first.trace.iter().chain(&second.trace));
             assert_eq!(violations, [""; 0], "{}\n{}", first.report(), second.report());

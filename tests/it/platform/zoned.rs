@@ -7,6 +7,7 @@ use es_cluster::desired::Platform;
 use es_cluster::diag::{Span, Spanned};
 use es_cluster::model::{
     Batch, Digest, Hook, HttpMethod, InstanceId, Module, Name, ProbeKind, ProbeOn, RoleId, SafetyRule, Template,
+    ZoneName,
 };
 use es_cluster::sim::{Behaviour, DataPiece, Effect, Faults, GenerationFault, PLACEMENT_RULE, SimCluster, Traced};
 use std::collections::{BTreeMap, BTreeSet};
@@ -63,7 +64,7 @@ impl Zoned {
         let service = platform.services.get_mut(&service_name(0)).expect("the service");
         service.module = Arc::new(self.module(&service.module));
         for number in self.numbers() {
-            platform.hosts.get_mut(&host(number)).expect("a host").zone = Name::new(self.zone_of(number)).ok();
+            platform.hosts.get_mut(&host(number)).expect("a host").zone = ZoneName::new(self.zone_of(number)).ok();
             let instance = platform.declared.get_mut(&node(number)).expect("an instance");
             (instance.module, instance.votes) = (Arc::clone(&service.module), self.voters.contains(&number));
             // With a generation of its own, one instance alone can fail.

@@ -2,8 +2,8 @@
 
 use super::answer::{BadAnswer, Section};
 use super::disks::{DataCopy, DiskFacts};
-use crate::desired::{DesiredHost, Instance};
-use crate::model::{Name, RequirementKind, Version, sh_quote};
+use crate::desired::{DesiredHost, Instance, Software};
+use crate::model::{Contents, Name, RequirementKind, Version, sh_quote};
 use core::net::IpAddr;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -137,8 +137,11 @@ pub(super) fn calls(host: &DesiredHost, instances: &[Arc<Instance>]) -> String {
     for needs in instances.iter().map(|instance| &instance.requirements[..]).chain([host.supervisor_requirements()]) {
         kinds.extend(needs.iter().map(|need| &need.kind));
     }
-    let mut calls = format!("{NEED_FUNCTIONS}say '[needs]'\nneed_system\n");
+    let mut calls = format!("{NEED_FUNCTIONS}say '[needs]'\nneed_processor\n");
     let mut call = |words: &[&str]| calls.push_str(&line(words));
+    if host.software.values().any(|software| may_need_glibc(software)) {
+        call(&["need_c_library"]);
+    }
     call(&["need_kept", &host.kernel_file()]);
     let kernel: BTreeSet<String> = kinds.iter().filter_map(|kind| kernel_path(kind)).collect();
     call(&[&["need_sysctl"], kernel.iter().map(String::as_str).collect::<Vec<_>>().as_slice()].concat());
@@ -163,9 +166,8 @@ pub(super) fn calls(host: &DesiredHost, instances: &[Arc<Instance>]) -> String {
         calls.push_str(&finds(instance));
         calls.push_str(&disks(host, instance));
     }
+    calls.push_str(&room(host, instances));
     let mut call = |words: &[&str]| calls.push_str(&line(words));
-    let software: Vec<&str> = host.software.keys().map(String::as_str).collect();
-    call(&[&["need_room", host.prefix.as_str()], software.as_slice()].concat());
     let roles = instances.iter().map(|instance| instance.id.role.as_str());
     let any_user = host.account(instances.iter().find_map(|instance| instance.run_as.as_ref()));
     let to_start = ["need_to_start", host.prefix.as_str(), &any_user];
@@ -180,6 +182,24 @@ pub(super) fn calls(host: &DesiredHost, instances: &[Arc<Instance>]) -> String {
         calls.push_str("need_listening\n");
     }
     calls
+}
+
+/// Whether software has native code, or the lock does not say.
+fn may_need_glibc(software: &Software) -> bool {
+    let has_programs = |contents: &Contents| !contents.programs.is_empty();
+    !software.parts.is_empty() && software.contents.as_ref().is_none_or(has_programs)
+}
+
+/// The call for the free room. Software of the host itself never has a folder, so it counts as missing only while an
+/// instance does not run.
+fn room(host: &DesiredHost, instances: &[Arc<Instance>]) -> String {
+    let need_room = |is_wanted: fn(&Software) -> bool| {
+        let folders = host.software.values().filter(|one| is_wanted(one)).map(|one| one.folder.as_str());
+        line(&["need_room", host.prefix.as_str()].into_iter().chain(folders).collect::<Vec<_>>())
+    };
+    let roles = instances.iter().map(|instance| instance.id.role.as_str());
+    let all_run = line(&["all_run"].into_iter().chain(roles).collect::<Vec<_>>());
+    format!("if {all_run}then {}else {}fi\n", need_room(|one| !one.parts.is_empty()), need_room(|_| true))
 }
 
 /// The file of a kernel setting.

@@ -27,10 +27,12 @@ need_kept() {
         esac
     done <"$1"
 }
-# need_system: the processor and the C library. /proc/sys/kernel/arch would save a process, but is wrong under emulation.
-need_system() {
+# need_processor: /proc/sys/kernel/arch would save a process, but is wrong under emulation.
+need_processor() {
     told=$(uname -m 2>/dev/null) || :
     case $told in '' | *[!a-z0-9_]*) ;; *) say "processor $told" ;; esac
+}
+need_c_library() {
     told=$(getconf GNU_LIBC_VERSION 2>/dev/null) || :
     case $told in *[!a-z0-9.\ ]*) ;; 'glibc '*) say "$told" && return 0 ;; esac
     # A host with musl runs programs for glibc if it has their loader.
@@ -83,6 +85,9 @@ need_room() {
         return 0
     done
 }
+
+# all_run ROLE…
+all_run() { for role; do case " $lives " in *" $role "*) ;; *) return 1 ;; esac; done; }
 
 # need_to_start PREFIX USER ROLE…: if any of these roles does not run, facts that its start needs: the mount options of
 # the prefix, and the age of setpriv and systemd

@@ -317,7 +317,8 @@ impl InstanceRoll<'_> {
             // The instance is removed: its process need not live.
             wait.process = None;
         }
-        self.run.wait(&wait, &self.healthy_after_change()).await
+        let share = self.share_health_checks(self.healthy_after_change());
+        self.run.wait_for(&wait, || self.run.shared_health(&share)).await
     }
 
     /// Waits until the other instances of its wave serve. If one of them was left down, this one stays as it is: it serves,

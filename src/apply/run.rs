@@ -2,6 +2,8 @@
 
 use super::events::{Event, EventKind};
 use super::mutation::Mutation;
+use super::recent_answers::RecentAnswers;
+use super::shared_checks::SharedChecks;
 use super::step_error::{Cause, StepError};
 use super::subject::EventSubject;
 use super::{ApplyOptions, Cancel};
@@ -51,6 +53,8 @@ pub(crate) struct Run<'a> {
     journals: BTreeMap<HostName, OnceCell<()>>,
     pub(super) locks: Mutex<Vec<(HostName, Arc<dyn LockGuard>)>>,
     state: Mutex<RunState>,
+    pub(super) recent_answers: RecentAnswers,
+    pub(super) shared_checks: SharedChecks,
     /// Only one instance or wave at a time is checked whether it may be stopped, so that two can't both be allowed to.
     pub(crate) safety: tokio::sync::Mutex<()>,
     /// Only one setting at a time is changed or put back, so that no roll saves the value that another one has set.
@@ -76,6 +80,8 @@ pub(crate) struct RunState {
     pub(crate) switched: BTreeMap<InstanceId, Digest>,
     /// Instances that were not healthy before the first change of their service.
     pub(crate) unhealthy_before: BTreeMap<ServiceName, BTreeSet<InstanceId>>,
+    /// How many rolls after the canary have not reached the gate `healthy`, by service and phase.
+    pub(crate) ungated_rolls: BTreeMap<(ServiceName, Option<Name>), usize>,
     /// Settings that are changed for a while, with the values to put back.
     pub(crate) undo: BTreeMap<(ServiceName, Name), Undo>,
     /// Instances that each `PickNext` step has rolled.
@@ -146,6 +152,8 @@ impl<'a> Run<'a> {
             digest: OnceLock::new(),
             locks: Mutex::new(Vec::new()),
             state: Mutex::new(RunState { undo, ..RunState::default() }),
+            recent_answers: RecentAnswers::default(),
+            shared_checks: SharedChecks::default(),
             safety: tokio::sync::Mutex::new(()),
             settings: tokio::sync::Mutex::new(()),
         }

@@ -1,5 +1,6 @@
 //! Which instances of a service serve now.
 
+use super::recent_answers::AnswerTopic;
 use super::run::Run;
 use crate::desired::Instance;
 use crate::host::Question;
@@ -39,13 +40,38 @@ impl Run<'_> {
         others.filter(|other| started.contains(&other.id) || exists(&other.id)).collect()
     }
 
-    /// Those of these instances that do not serve, or that this run has disturbed.
+    /// Those of these instances of one service that do not serve, or that this run has disturbed. Of a large service only
+    /// a sample is asked.
     pub(crate) async fn down<'i>(&self, instances: &[&'i Instance]) -> BTreeSet<&'i InstanceId> {
+        let service = instances.first().map(|one| &one.service);
+        let Some(service) = service.filter(|service| self.relies_on_recent_answers(service)) else {
+            return self.down_by_asking_all(instances).await;
+        };
+        let mut down = self.disturbed_among(instances);
+        let undisturbed: Vec<&Instance> = instances.iter().copied().filter(|one| !down.contains(&one.id)).collect();
+        let sample = self.sample(service, AnswerTopic::Serves, &undisturbed, &BTreeSet::new()).await;
+        down.extend(self.not_serving(&sample.asked).await);
+        self.recent_answers.keep(sample, |id| !down.contains(id));
+        down.extend(self.disturbed_among(instances));
+        down
+    }
+
+    /// The same without a sample, for a wave that may take down a whole zone.
+    pub(crate) async fn down_by_asking_all<'i>(&self, instances: &[&'i Instance]) -> BTreeSet<&'i InstanceId> {
+        let mut down = self.not_serving(instances).await;
+        down.extend(self.disturbed_among(instances));
+        down
+    }
+
+    async fn not_serving<'i>(&self, instances: &[&'i Instance]) -> BTreeSet<&'i InstanceId> {
         let services = self.connections.services();
         let questions: Vec<Question> = instances.iter().map(|one| self.serves_running_version(&one.id)).collect();
         let verdicts = join_all(questions.iter().map(|question| services.ask(question))).await;
-        let disturbed = self.state().disturbed.clone();
-        let pairs = instances.iter().zip(verdicts);
-        pairs.filter(|(one, verdict)| !verdict.holds || disturbed.contains(&one.id)).map(|(one, _)| &one.id).collect()
+        instances.iter().zip(verdicts).filter(|(_, verdict)| !verdict.holds).map(|(one, _)| &one.id).collect()
+    }
+
+    fn disturbed_among<'i>(&self, instances: &[&'i Instance]) -> BTreeSet<&'i InstanceId> {
+        let state = self.state();
+        instances.iter().map(|one| &one.id).filter(|id| state.disturbed.contains(id)).collect()
     }
 }

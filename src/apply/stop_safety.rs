@@ -159,7 +159,7 @@ impl InstanceRoll<'_> {
             members.push(instance.id.clone());
         }
         let question = self.healthy_before_stop(members);
-        let verdict = self.run.connections.services().ask(&question).await;
+        let verdict = self.run.ask_healthy(&question, BTreeSet::new()).await;
         if verdict.holds { Ok(()) } else { Err(format!("{} is not healthy: {}", self.roll.service, verdict.says)) }
     }
 

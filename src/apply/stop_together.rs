@@ -109,7 +109,7 @@ impl Run<'_> {
         }
         let mut existing = self.others_of_service(first);
         existing.push(first);
-        let down = self.down(&existing).await;
+        let down = self.down_by_asking_all(&existing).await;
         let services = self.connections.services();
         let service = ServiceNow { run: self, services: services.for_one_look().unwrap_or(services), existing, down };
         let passing = service.check_rules(first, instances, |rule| rule.passes).await;

@@ -2,8 +2,8 @@
 //! answers of services, error messages, lines of logs), so that callers can show and record all of it.
 
 use super::{
-    Claim, HookTime, Host, HostError, JobEnd, LockGuard, ObservationRequest, Op, ProcessState, Question, Services,
-    WantedJournals,
+    Claim, HookTime, Host, HostError, JobEnd, LockGuard, ObservationRequest, Op, ProcessState, ProcessWatch, Question,
+    Services, WantedJournals,
 };
 use crate::desired::{DesiredHost, DesiredJob, Instance};
 use crate::history::JournalText;
@@ -121,6 +121,10 @@ impl Host for MaskedHost {
             ProcessState::Down { gave_up, why } => Ok(ProcessState::Down { gave_up, why: self.masker.masked(why) }),
             running @ ProcessState::Running { .. } => Ok(running),
         }
+    }
+
+    async fn watch(&self, instance: &Instance) -> Result<Option<Box<dyn ProcessWatch>>, HostError> {
+        self.host.watch(instance).await.map_err(|error| self.masker.error(error))
     }
 
     async fn tail(&self, instance: &Instance, lines: usize) -> Result<Vec<String>, HostError> {

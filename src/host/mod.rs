@@ -172,6 +172,9 @@ pub trait Host: Send + Sync {
     async fn run(&self, op: &Op) -> Result<(), HostError>;
     /// The present state of an instance's process.
     async fn process_state(&self, instance: &Instance) -> Result<ProcessState, HostError>;
+    /// Watches the present process of an instance; `None` if it has none. It needs the lock of the host. An error of kind
+    /// `Stop` when the host can't watch processes.
+    async fn watch(&self, instance: &Instance) -> Result<Option<Box<dyn ProcessWatch>>, HostError>;
     /// The last lines of the instance's logs, bounded and made safe for a terminal.
     async fn tail(&self, instance: &Instance, lines: usize) -> Result<Vec<String>, HostError>;
     /// Reads journals of earlier runs below a prefix, the oldest first. The list may be empty.
@@ -221,6 +224,12 @@ pub trait LockGuard: Send + Sync {
     }
 }
 
+/// A watch on one process. Its host reports the end, so a look at the watch costs no request.
+pub trait ProcessWatch: Send + Sync {
+    /// Whether the process is known to run. Once it has ended, or the connection was lost, it never is again.
+    fn is_running(&self) -> bool;
+}
+
 /// The run that takes a lock.
 #[derive(Debug, Clone, serde::Serialize, serde::Deserialize)]
 pub struct Claim {
@@ -247,7 +256,7 @@ pub struct ObservationRequest {
 }
 
 /// A question to a service.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 #[expect(missing_docs, reason = "the line of a variant says what its fields are")]
 pub enum Question {
     /// Whether the instance serves at the declared version.
@@ -257,6 +266,8 @@ pub enum Question {
     /// Whether the service's gate holds, with the instances that are expected to be up. What it asks of each one does not
     /// count for those that were `unhealthy` before.
     Service { service: ServiceName, gate: GateKind, members: Vec<InstanceId>, unhealthy: BTreeSet<InstanceId> },
+    /// Whether the gate `healthy` holds with these members. What it asks of each one goes only to the `asked` ones.
+    HealthySample { service: ServiceName, members: Vec<InstanceId>, asked: BTreeSet<InstanceId> },
     /// Whether this rule allows to stop the instance.
     Safe { instance: InstanceId, rule: Name },
     /// Whether this rule allows to stop these instances of one service at the same time.

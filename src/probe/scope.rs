@@ -32,7 +32,7 @@ pub(super) struct ProbeScope<'a> {
     /// Removed instances of the service, which may still run, and may be the only ones that can answer for it: a leader
     /// that leaves leads until it is stopped.
     pub(super) leaving: Vec<&'a Instance>,
-    /// Those of them whose own answers do not count, because they were not healthy before.
+    /// Those of them whose own answers do not count, because they were not healthy before, or have answered lately.
     pub(super) unhealthy: &'a BTreeSet<InstanceId>,
     /// The instance that the question is about; a question about a service has none.
     pub(super) subject: Option<&'a Instance>,
@@ -253,9 +253,13 @@ impl<'a> ProbeScope<'a> {
     }
 
     async fn send_to_all(&self, probe: &Probe) -> Vec<Reply<'a>> {
+        self.send_to(probe, &self.members).await
+    }
+
+    async fn send_to(&self, probe: &Probe, members: &[&'a Instance]) -> Vec<Reply<'a>> {
         // Collected first: a stream over the borrowed list would not be `Send` for all lifetimes.
         let requests: Vec<BoxFuture<'_, Reply<'a>>> =
-            self.members.iter().map(|member| Box::pin(self.send(probe, member)) as BoxFuture<'_, _>).collect();
+            members.iter().map(|member| Box::pin(self.send(probe, member)) as BoxFuture<'_, _>).collect();
         futures::stream::iter(requests).buffered(AT_ONCE).collect().await
     }
 
@@ -269,11 +273,11 @@ impl<'a> ProbeScope<'a> {
 
     /// Judges the answer of each member on its own: every one must hold.
     async fn judge_each(&self, probe: &Probe) -> ProbeResult {
-        let mut replies = self.send_to_all(probe).await;
-        if replies.is_empty() {
+        if self.members.is_empty() {
             return ProbeResult::failed(NO_INSTANCE);
         }
-        replies.retain(|reply| !self.unhealthy.contains(&reply.instance.id));
+        let counted: Vec<_> = self.members.iter().copied().filter(|one| !self.unhealthy.contains(&one.id)).collect();
+        let replies = self.send_to(probe, &counted).await;
         let verdicts: Vec<Verdict> = replies.iter().map(|reply| self.judge_reply(probe, reply).verdict).collect();
         let verdict = judge::each(&verdicts);
         ProbeResult { answer_text: verdict.says.clone(), verdict, context: None }

@@ -205,6 +205,10 @@ impl Services for Prober {
             Question::Service { service, gate, members, unhealthy } => {
                 self.service_gate(service, *gate, members, unhealthy).await
             }
+            Question::HealthySample { service, members, asked } => {
+                let left_out = members.iter().filter(|id| !asked.contains(id)).cloned().collect();
+                self.service_gate(service, GateKind::Healthy, members, &left_out).await
+            }
             Question::Safe { instance, rule } => self.safe(std::slice::from_ref(instance), rule).await,
             Question::SafeTogether { instances, rule } => self.safe(instances, rule).await,
             Question::Before { service, phase, rule, members } => self.before(service, phase, rule, members).await,

@@ -1,6 +1,8 @@
 //! The lock of a host: a shell there holds it as long as it receives our heartbeats.
 
-use super::machine::RemoteHost;
+use super::machine::{CHANGE, RemoteHost};
+use super::resident::Resident;
+use super::systemd::UNITS;
 use super::{Session, Transport, TransportError};
 use crate::host::{Claim, FailureKind, HostError, LockGuard};
 use crate::inventory::printable;
@@ -78,6 +80,8 @@ struct HostLock {
     state: watch::Receiver<LockState>,
     /// Dropping it ends the heartbeats, and with them the holder.
     _beating: oneshot::Sender<()>,
+    /// Dropping it ends the resident shell.
+    _resident: Option<Arc<Resident>>,
 }
 
 #[async_trait]
@@ -146,7 +150,8 @@ impl<T: Transport> RemoteHost<T> {
             }
             state.send_replace(LockState::Lost);
         });
-        Ok(Box::new(HostLock { state: seen, _beating: beating }))
+        let resident = self.allow_resident(&format!("{CHANGE}{UNITS}")).await;
+        Ok(Box::new(HostLock { state: seen, _beating: beating, _resident: resident }))
     }
 }
 

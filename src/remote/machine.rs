@@ -1,17 +1,19 @@
 //! [`RemoteHost`]: every observation and every operation is one request over a transport.
 
 use super::calls::{Calls, prefix_of};
+use super::resident::Resident;
 use super::{BundleSource, Courier, Endpoint, Output, Script, ScriptLimits, Transport, TransportError};
 use crate::desired::{DesiredHost, DesiredJob, Instance};
 use crate::history::JournalText;
 use crate::host::{
-    Claim, FailureKind, Host, HostError, JobEnd, LockGuard, ObservationRequest, Op, ProcessState, WantedJournals,
+    Claim, FailureKind, Host, HostError, JobEnd, LockGuard, ObservationRequest, Op, ProcessState, ProcessWatch,
+    WantedJournals,
 };
 use crate::inventory::{ANSWER_LIMIT, FoundProcess, HostObservation, parse, parse_seek, printable, request};
 use crate::model::{HostName, RoleId, sh_quote};
 use crate::supervisor::{DialSocket, SocketStream, SupervisorError};
 use async_trait::async_trait;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::time::Duration;
 
 /// Longest observation. It usually takes less than a second; a host under load may need more.
@@ -37,12 +39,14 @@ pub struct RemoteHost<T> {
     pub(super) courier: Arc<Courier>,
     /// The supervisor's socket from the last request that had a [`DesiredHost`]: [`Host::life`] gets none.
     socket: Mutex<Option<String>>,
+    /// The resident shell, which belongs to the guard of the host's lock.
+    pub(super) resident: Mutex<Weak<Resident>>,
 }
 
 impl<T: Transport> RemoteHost<T> {
     /// A host behind this transport, which probes may share.
     pub fn new(name: HostName, transport: Arc<T>, bundles: Arc<dyn BundleSource>) -> Self {
-        Self { name, transport, bundles, courier: Arc::default(), socket: Mutex::new(None) }
+        Self { name, transport, bundles, courier: Arc::default(), socket: Mutex::new(None), resident: Mutex::default() }
     }
 
     /// Lets other hosts send artifacts to this one.
@@ -238,6 +242,10 @@ impl<T: Transport> Host for RemoteHost<T> {
         let known = self.socket.lock().unwrap_or_else(PoisonError::into_inner).clone();
         let socket = known.unwrap_or_else(|| format!("{prefix}/run/supervisord.sock"));
         self.life_below(prefix, &socket, instance).await
+    }
+
+    async fn watch(&self, instance: &Instance) -> Result<Option<Box<dyn ProcessWatch>>, HostError> {
+        self.watch_process(instance).await
     }
 
     async fn tail(&self, instance: &Instance, lines: usize) -> Result<Vec<String>, HostError> {

@@ -18,6 +18,8 @@ mod processes;
 mod rate;
 mod records;
 mod removal;
+mod resident;
+mod shortcuts;
 mod software;
 pub mod spread;
 mod ssh;

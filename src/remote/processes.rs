@@ -8,7 +8,7 @@ use super::systemd::UnitState;
 use super::{Script, Transport, supervisord};
 use crate::desired::{DesiredHost, Instance};
 use crate::host::{FailureKind, HostError, ProcessState};
-use crate::inventory::{ProcessObservation, Running, life_request, parse_life};
+use crate::inventory::{ProcessObservation, life_request, parse_life};
 use crate::model::SupervisorKind;
 use crate::supervisor::{SupervisorClient, SupervisorError};
 use std::time::Duration;
@@ -18,6 +18,20 @@ use tokio::time::{Instant, sleep};
 const RELOAD_WITHIN: Duration = Duration::from_mins(2);
 /// Longest time until the launcher has written its record. It usually takes some milliseconds.
 const START_WITHIN: Duration = Duration::from_mins(1);
+
+/// A recorded process that runs.
+struct RecordedProcess {
+    pid: u32,
+    start_time: u64,
+}
+
+impl RecordedProcess {
+    /// Reads the output of `process_id`.
+    fn parse(line: &str) -> Option<Self> {
+        let (pid, start_time) = line.trim_end().split_once(' ')?;
+        Some(Self { pid: pid.parse().ok()?, start_time: start_time.parse().ok()? })
+    }
+}
 
 impl<T: Transport> RemoteHost<T> {
     /// Starts an instance, and waits for its process record.
@@ -185,12 +199,20 @@ impl<T: Transport> RemoteHost<T> {
     }
 
     /// The recorded process, when it runs.
-    async fn recorded(&self, prefix: &str, instance: &Instance) -> Result<Option<Running>, HostError> {
-        let role = &instance.id.role;
+    async fn recorded(&self, prefix: &str, instance: &Instance) -> Result<Option<RecordedProcess>, HostError> {
+        let (action, role) = ("looking at a process", &instance.id.role);
+        if let Some(line) = self.resident_look(action, prefix, &Calls::one("process_id", [role.as_str()])).await? {
+            let process = RecordedProcess::parse(&line);
+            if process.is_some() || line.is_empty() {
+                return Ok(process);
+            }
+        }
         let script = Script::new(life_request(prefix, role)).repeatable();
-        let answer = self.script("looking at a process", script, SHORT).await?;
+        let answer = self.script(action, script, SHORT).await?;
         match parse_life(&answer, role).map_err(|error| self.error(FailureKind::Stop, error.to_string()))? {
-            ProcessObservation::Running(running) => Ok(Some(running)),
+            ProcessObservation::Running(running) => {
+                Ok(Some(RecordedProcess { pid: running.pid, start_time: running.start_time }))
+            }
             ProcessObservation::Dead { .. } | ProcessObservation::Absent => Ok(None),
         }
     }

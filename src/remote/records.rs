@@ -84,9 +84,24 @@ impl<T: Transport> RemoteHost<T> {
         if line.contains('\n') {
             return Err(self.error(FailureKind::Stop, "a record is one line"));
         }
-        let calls = Calls::one("append", [format!("log/history/{}.jsonl", self.file_name(run)?).as_str()]);
-        let stdin = format!("{line}\n").into_bytes();
-        self.change("writing the history", &host.prefix, &calls, stdin, RECORD_WITHIN).await.map(|_| ())
+        let (action, path) = ("writing the history", format!("log/history/{}.jsonl", self.file_name(run)?));
+        let shell = self.resident_shell().await;
+        if let Some(shell) = shell.as_ref().filter(|shell| shell.whole_journal().as_ref() == Some(&path)) {
+            let calls = Calls::one("append_line", [path.as_str(), line]);
+            let appended = self.within(action, RECORD_WITHIN, shell.output(&host.prefix, &calls)).await;
+            if matches!(appended, Ok(Some(_))) {
+                return Ok(());
+            }
+            *shell.whole_journal() = None;
+            appended?;
+        }
+        // The script makes the folder, ends a line that was cut off, and says why it fails.
+        let (calls, stdin) = (Calls::one("append", [path.as_str()]), format!("{line}\n").into_bytes());
+        self.change(action, &host.prefix, &calls, stdin, RECORD_WITHIN).await?;
+        if let Some(shell) = shell {
+            *shell.whole_journal() = Some(path);
+        }
+        Ok(())
     }
 
     /// The last lines of the process's output and of its logs.

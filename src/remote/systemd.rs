@@ -10,7 +10,7 @@ use crate::model::Digest;
 use std::time::Duration;
 
 /// Shell functions that change units.
-const UNITS: &str = concat!(include_str!("systemd.sh"), include_str!("old_unit.sh"));
+pub(super) const UNITS: &str = concat!(include_str!("systemd.sh"), include_str!("old_unit.sh"));
 /// Longest `daemon-reload` on a loaded host.
 pub(super) const RELOAD_WITHIN: Duration = Duration::from_mins(2);
 
@@ -85,6 +85,9 @@ impl<T: Transport> RemoteHost<T> {
 
     /// The same for functions that change nothing.
     pub(super) async fn look_at_units(&self, action: &str, prefix: &str, calls: &Calls) -> Result<Vec<u8>, HostError> {
+        if let Some(output) = self.resident_look(action, prefix, calls).await? {
+            return Ok(output.into_bytes());
+        }
         self.look(UNITS, action, prefix, calls, SHORT).await
     }
 

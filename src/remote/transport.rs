@@ -180,6 +180,10 @@ pub trait Transport: Send + Sync + 'static {
     fn reconnects(&self) -> bool {
         false
     }
+    /// Whether the machine allows so many further scripts at the same time.
+    async fn has_room(&self, _sessions: usize) -> bool {
+        true
+    }
     /// Opens a stream to a port or a socket of the machine.
     async fn tunnel(&self, to: &Endpoint) -> Result<Box<dyn Stream>, TransportError>;
 }

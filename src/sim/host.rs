@@ -7,7 +7,7 @@ use super::{SimCluster, observe};
 use crate::desired::Instance;
 use crate::history::JournalText;
 use crate::host::{
-    Claim, FailureKind, Host, HostError, LockGuard, ObservationRequest, Op, ProcessState, WantedJournals,
+    Claim, FailureKind, Host, HostError, LockGuard, ObservationRequest, Op, ProcessState, ProcessWatch, WantedJournals,
 };
 use crate::inventory::HostObservation;
 use crate::model::HostName;
@@ -76,6 +76,7 @@ impl Host for SimHost {
 
     async fn process_state(&self, instance: &Instance) -> Result<ProcessState, HostError> {
         self.cluster.alive().await;
+        self.cluster.count_requests(1);
         self.reachable()?;
         let mut world = self.cluster.world();
         let world = world.settled();
@@ -94,6 +95,12 @@ impl Host for SimHost {
             }
             _ => ProcessState::Running { pid: process.pid, start_time },
         })
+    }
+
+    async fn watch(&self, instance: &Instance) -> Result<Option<Box<dyn ProcessWatch>>, HostError> {
+        self.cluster.alive().await;
+        self.reachable()?;
+        Ok(self.cluster.watch(&instance.id))
     }
 
     async fn tail(&self, instance: &Instance, _lines: usize) -> Result<Vec<String>, HostError> {

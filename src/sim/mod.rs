@@ -8,6 +8,7 @@ mod disks;
 mod effect;
 mod election;
 mod faults;
+mod fleet;
 mod generations;
 mod host;
 mod interrupted;
@@ -30,6 +31,7 @@ use crate::desired::Platform;
 use crate::host::{Connections, Host, Services};
 use crate::model::{HostName, InstanceId, Name, ServiceName};
 use serde_json::Value;
+use std::sync::atomic::AtomicUsize;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::sync::watch;
 use world::SimWorld;
@@ -39,6 +41,7 @@ use world::SimWorld;
 pub struct SimCluster {
     world: Arc<Mutex<SimWorld>>,
     died: Arc<watch::Sender<bool>>,
+    requests: Arc<AtomicUsize>,
 }
 
 impl SimCluster {
@@ -46,14 +49,14 @@ impl SimCluster {
     pub fn new(platform: &Platform, behaviour: Behaviour, seed: u64) -> Self {
         let mut world = SimWorld::new(behaviour, seed);
         world.declare(platform);
-        Self { world: Arc::new(Mutex::new(world)), died: Arc::new(watch::Sender::new(false)) }
+        Self { world: Arc::new(Mutex::new(world)), died: Arc::new(watch::Sender::new(false)), requests: Arc::default() }
     }
 
     /// An independent copy of the platform in its present state, with the same clock.
     #[must_use]
     pub fn fork(&self) -> Self {
         let world = self.world().clone();
-        Self { world: Arc::new(Mutex::new(world)), died: Arc::new(watch::Sender::new(false)) }
+        Self { world: Arc::new(Mutex::new(world)), died: Arc::new(watch::Sender::new(false)), requests: Arc::default() }
     }
 
     /// Declares another platform: its new hosts and instances are known from now on.

@@ -30,6 +30,7 @@ impl SimServices {
 impl Services for SimServices {
     async fn ask(&self, question: &Question) -> Verdict {
         self.cluster.alive().await;
+        self.cluster.count_question(question);
         let mut world = self.cluster.world();
         let world = world.settled();
         let verdict = |answer: Result<(), String>| match answer {
@@ -48,6 +49,9 @@ impl Services for SimServices {
             }
             Question::Service { service, members, unhealthy, .. } => {
                 verdict(world.healthy(service, members, unhealthy))
+            }
+            Question::HealthySample { service, asked, .. } => {
+                verdict(world.healthy(service, &Vec::from_iter(asked.clone()), &BTreeSet::new()))
             }
             Question::Safe { rule, .. } | Question::SafeTogether { rule, .. }
                 if world.faults.never_safe.contains(rule) =>

@@ -42,6 +42,7 @@ mod kernel;
 mod kraft;
 mod lab;
 mod lab_hosts;
+mod large_rollout;
 mod leaving;
 mod listeners;
 mod load;

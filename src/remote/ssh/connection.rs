@@ -258,6 +258,15 @@ impl LiveConnection {
         timeout(OPEN_WITHIN, self.handle.channel_open_session()).await.ok()?.ok()
     }
 
+    /// Whether the host opens so many further channels. They run no program, and are closed again.
+    pub(super) async fn has_room(&self, sessions: usize) -> bool {
+        let opened = futures::future::join_all((0..sessions).map(|_| self.spare())).await;
+        for channel in opened.iter().flatten() {
+            _ = channel.close().await;
+        }
+        opened.iter().all(Option::is_some)
+    }
+
     fn too_few(&self) -> TransportError {
         let allowed = SESSIONS.saturating_sub(self.too_many.load(Ordering::Relaxed));
         TransportError::Refused {

@@ -158,6 +158,11 @@ impl Transport for Ssh {
         true
     }
 
+    async fn has_room(&self, sessions: usize) -> bool {
+        let Ok(live) = self.live().await else { return false };
+        live.has_room(sessions).await
+    }
+
     async fn tunnel(&self, to: &Endpoint) -> Result<Box<dyn Stream>, TransportError> {
         tunnel::open(&self.live().await?, to, self.sudo()).await
     }

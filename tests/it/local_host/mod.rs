@@ -8,6 +8,7 @@ mod journals;
 pub(crate) mod lab;
 mod ports;
 mod processes;
+mod resident;
 mod shells;
 mod software;
 mod strangers;

@@ -71,3 +71,19 @@ fn a_dead_controller_frees_its_lock() {
         drop(silent_controller);
     }
 }
+
+/// The lock takes one session. A shell that stayed beside it would leave none for scripts.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_shell_stays_only_on_a_host_with_sessions_to_spare() {
+    for (setting, stays) in [("MaxSessions 2", false), ("MaxSessions 4", true)] {
+        let (server, lab) = (Server::with(setting), crate::local_host::lab::Lab::new("sessions"));
+        let (machine, instance) = (machine(&server), lab.instance("one", "exec sleep 600", Vec::new()));
+        let _guard = machine.lock(&lab.prefix, &claim("one@a pid 1")).await.unwrap();
+        assert_eq!(machine.watch(&instance).await.is_ok(), stays, "{setting}");
+        for line in ["1", "2"] {
+            let (host, run, line) = (Arc::clone(&lab.host), "run".to_owned(), line.to_owned());
+            machine.run(&es_cluster::host::Op::Record { host, run, line }).await.unwrap();
+        }
+        assert_eq!(std::fs::read_to_string(lab.path("log/history/run.jsonl")).unwrap(), "1\n2\n", "{setting}");
+    }
+}

@@ -65,6 +65,10 @@ pub enum EventKind {
         rule: String,
         says: String,
     },
+    /// These hosts have their turn in a maintenance.
+    Turn { hosts: Vec<HostName>, why: String },
+    /// The command of a maintenance has printed these lines.
+    Printed { step: StepId, subject: EventSubject, lines: Vec<String> },
     /// A step succeeded.
     StepEnded {
         step: StepId,

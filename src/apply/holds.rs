@@ -13,24 +13,44 @@ use crate::plan::Action;
 use std::sync::Arc;
 use std::time::Duration;
 
+/// The reason of a rollback hold that a stop had replaced.
+const ROLLED_BACK_BEFORE: &str = "it was rolled back before it was stopped";
+
 impl InstanceRoll<'_> {
     /// Records that the instance is held. After a rollback: from which content generation to which.
     pub(crate) async fn hold(&self, what: HoldKind, from: Option<Digest>, to: Option<Digest>) -> Result<(), StepError> {
         if self.run.mutated(Mutation::HoldForgotten) {
             return Ok(());
         }
-        let existing = self.existing_hold();
+        // The end of a maintenance would release its own hold.
+        let existing = self.existing_hold().filter(|held| !held.is_for_maintenance());
         if existing.as_ref().is_some_and(|held| (held.what, held.from, held.to) == (what, from, to)) {
             // The existing record keeps its author and reason.
             return Ok(());
         }
         let claim = &self.run.options.claim;
         let why = if existing.is_some_and(|held| held.what == HoldKind::Stopped && held.what != what) {
-            "it was rolled back before it was stopped".to_owned()
+            ROLLED_BACK_BEFORE.to_owned()
         } else {
             self.run.options.why.clone().unwrap_or_else(|| claim.why.clone())
         };
         self.write_hold(Some(Hold { by: claim.who.clone(), why, what, from, to })).await
+    }
+
+    /// Holds the instance for the maintenance of its host, or gives it back the hold of its rollback.
+    pub(super) async fn hold_for_maintenance(
+        &self,
+        what: HoldKind,
+        from: Option<Digest>,
+        to: Option<Digest>,
+    ) -> Result<(), StepError> {
+        let by = self.run.options.claim.who.clone();
+        let hold = match (what, self.existing_hold()) {
+            (HoldKind::Stopped, _) => Hold { by, why: Hold::FOR_MAINTENANCE.to_owned(), what, from, to },
+            (HoldKind::RolledBack, Some(earlier)) if earlier.what == what => earlier,
+            (HoldKind::RolledBack, _) => Hold { by, why: ROLLED_BACK_BEFORE.to_owned(), what, from, to },
+        };
+        self.write_hold(Some(hold)).await
     }
 
     /// Removes the hold of a rollback after a switch to any other generation than the held one. The hold of a stopped
@@ -88,7 +108,8 @@ impl InstanceRoll<'_> {
         self.run.operate(&Op::Hold { host, instance: Arc::clone(&self.instance), held }).await
     }
 
-    fn existing_hold(&self) -> Option<Hold> {
+    /// The hold that the instance had when the plan was made.
+    pub(super) fn existing_hold(&self) -> Option<Hold> {
         let id = &self.instance.id;
         self.run.observed(&id.host)?.instances.get(id.role.as_str())?.held.clone()
     }

@@ -16,6 +16,12 @@ mod holds;
 mod hooks;
 mod journal;
 mod locks;
+mod maintained_host;
+mod maintenance;
+mod maintenance_choice;
+mod maintenance_safety;
+mod maintenance_turn;
+mod maintenance_work;
 mod mutation;
 mod next_instance;
 mod outcome;
@@ -53,7 +59,7 @@ pub use subject::EventSubject;
 use crate::desired::Platform;
 use crate::host::{Claim, Connections};
 use crate::inventory::Inventory;
-use crate::plan::Plan;
+use crate::plan::{MaintenancePlan, Plan};
 use run::Run;
 use std::time::Duration;
 use tokio::sync::mpsc;
@@ -119,16 +125,42 @@ pub async fn apply(
     outcome
 }
 
+/// Does a maintenance, or the rest of one. The future may be dropped at any moment: the next plan for the same request
+/// completes the rest. The arguments and the events are those of [`apply`].
+pub async fn maintain(
+    maintenance: &MaintenancePlan,
+    platform: &Platform,
+    inventory: &Inventory,
+    connections: &dyn Connections,
+    options: ApplyOptions,
+    events: mpsc::Sender<Event>,
+    cancel: Cancel,
+) -> ApplyOutcome {
+    let plan = &maintenance.plan;
+    let run = Run::new(plan, platform, inventory, connections, &options, events, &cancel);
+    // A host whose instances are all held has no step.
+    let end = end_without_steps(plan, platform).filter(|end| *end != RunEnd::Done || maintenance.hosts.is_empty());
+    let outcome = match end.or_else(|| refusal_for(&crate::check::check_maintenance(plan, inventory))) {
+        Some(end) => ApplyOutcome { end, done: 0, steps: plan.steps.len(), rolled_back: Vec::new() },
+        None => run.maintain(maintenance).await,
+    };
+    run.tell(EventKind::Ended { outcome: Box::new(outcome.clone()) }).await;
+    outcome
+}
+
 impl Run<'_> {
     /// The violations that the independent check finds in the plan.
     fn violations(&self) -> Option<RunEnd> {
         if self.mutated(Mutation::CheckIgnored) {
             return None;
         }
-        let violations = crate::check::check(self.plan, self.platform, self.inventory);
-        let why: Vec<String> = violations.iter().map(ToString::to_string).collect();
-        (!why.is_empty()).then_some(RunEnd::Refused { why })
+        refusal_for(&crate::check::check(self.plan, self.platform, self.inventory))
     }
+}
+
+fn refusal_for(violations: &[crate::check::Violation]) -> Option<RunEnd> {
+    let why: Vec<String> = violations.iter().map(ToString::to_string).collect();
+    (!why.is_empty()).then_some(RunEnd::Refused { why })
 }
 
 /// The end of a plan that may not be applied, or that has no steps.

@@ -126,7 +126,7 @@ impl InstanceRoll<'_> {
         }
     }
 
-    async fn perform(&self, action: &Action) -> Result<(), StepError> {
+    pub(super) async fn perform(&self, action: &Action) -> Result<(), StepError> {
         let run = self.run;
         let (host, instance) = (run.desired_host(&self.roll.instance.host)?, Arc::clone(&self.instance));
         match action {

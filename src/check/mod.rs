@@ -10,6 +10,7 @@ mod deletions;
 mod destroy;
 mod holds;
 mod index;
+mod maintenance;
 mod order;
 mod outside_prefix;
 mod phases;
@@ -22,6 +23,7 @@ mod tests;
 mod violation;
 mod waves;
 
+pub use maintenance::check_maintenance;
 pub use violation::Violation;
 
 use crate::desired::Platform;

@@ -3,7 +3,7 @@
 use super::flags::{CommonFlags, Destroy, ObservedFlag, PlanFlags, Rollback, RunFlags, Selection, Stop, Targets, rate};
 use super::format::{Findings, PlainFormat, ReportFile};
 use super::saved::NotAfter;
-use super::{adopt, diff, examples, fmt, history, import, init, job, jobs, lock, manual, modules, recover};
+use super::{adopt, diff, examples, fmt, history, import, init, job, jobs, lock, maintain, manual, modules, recover};
 use crate::render::{Format, GraphFormat};
 use clap::{Parser, Subcommand, ValueEnum};
 use std::path::PathBuf;
@@ -212,6 +212,9 @@ pub enum EsapplyCommand {
     /// Go back to the previous generation: canary first, with gates. It is held until cluster.kdl changes.
     #[command(after_help = examples::ROLLBACK)]
     Rollback(Rollback),
+    /// Patch and reboot hosts: stop all instances of one, run a command, reboot it, start them; canary first, with gates.
+    #[command(after_help = examples::MAINTAIN)]
+    Maintain(maintain::MaintainFlags),
     /// Stop the whole platform and remove everything that es_cluster made on its hosts; data stays without --purge-data.
     #[command(after_help = examples::DESTROY)]
     Destroy(Destroy),

@@ -36,6 +36,9 @@ pub(crate) async fn status(
     let ObservedPlatform { platform, inventory, connections } =
         planning::observe_platform(common, snapshot, false, declared, &BTreeSet::new()).await?;
     current_runs::tell(&inventory, terminal);
+    if let Some(unfinished) = inventory.unfinished_maintenance() {
+        terminal.complain(&format!("note: {}; {}\n", unfinished.state(), unfinished.ways_out()));
+    }
     let mut status = render::status(&platform, &inventory);
     if let Some(connections) = &connections {
         status = status.with_jobs(render::jobs(&platform, &jobs::read(&platform, connections).await));

@@ -177,6 +177,19 @@ Examples:
   esapply rollback ROLE --canary-only  roll back only the canary of a role
   esapply rollback ROLE@node1          roll back one instance";
 
+/// `esapply maintain`.
+pub(super) const MAINTAIN: &str = "\
+After an interruption or a failure, run the same command again, from any machine: it goes on where it was.
+
+Examples:
+  esapply maintain all --reboot -- apt-get -y dist-upgrade
+                                       patch and reboot every host, the canary first
+  esapply maintain node2 --reboot --boot-timeout 30m
+                                       reboot one host that is slow to boot
+  esapply maintain ROLE -- sh -c 'fstrim -a && sync'
+                                       run a shell command on the hosts of a role, while their instances are stopped
+  esapply maintain --abandon           give up an unfinished maintenance, and start what it has stopped";
+
 /// `esapply destroy`.
 pub(super) const DESTROY: &str = "\
 Until it has ended, other plans are refused as `destroying`. After an interruption, run the same command again.

@@ -34,6 +34,7 @@ mod lock;
 mod lock_progress;
 mod lock_warnings;
 mod lost_lock;
+mod maintain;
 mod manual;
 mod module_tests;
 mod module_updates;
@@ -45,6 +46,7 @@ mod pinned_modules;
 mod plan;
 mod planning;
 mod recover;
+mod run_view;
 mod saved;
 mod secrets;
 mod selection;
@@ -113,6 +115,7 @@ pub fn esapply() -> Exit {
     run(&terminal, async {
         match &args.command {
             Some(EsapplyCommand::Run(flags)) => job::run(&args.common, flags, &terminal).await,
+            Some(EsapplyCommand::Maintain(flags)) => maintain::run(&args.common, flags, &terminal).await,
             _ => apply::converge(args, &terminal).await,
         }
     })

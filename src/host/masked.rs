@@ -2,8 +2,8 @@
 //! answers of services, error messages, lines of logs), so that callers can show and record all of it.
 
 use super::{
-    Claim, HookTime, Host, HostError, JobEnd, LockGuard, ObservationRequest, Op, ProcessState, ProcessWatch, Question,
-    Services, WantedJournals,
+    Claim, CommandProgress, HookTime, Host, HostError, JobEnd, LockGuard, ObservationRequest, Op, ProcessState,
+    ProcessWatch, Question, Services, WantedJournals,
 };
 use crate::desired::{DesiredHost, DesiredJob, Instance};
 use crate::history::JournalText;
@@ -78,7 +78,7 @@ impl Masker {
             if let Some(about) = &mut instance.about {
                 self.mask(about);
             }
-            if let Some(held) = &mut instance.held {
+            if let Some(held) = instance.held.as_mut().filter(|held| !held.is_for_maintenance()) {
                 self.mask(&mut held.by);
                 self.mask(&mut held.why);
             }
@@ -146,6 +146,11 @@ impl Host for MaskedHost {
     async fn job(&self, host: &DesiredHost, job: &DesiredJob, dry_run: bool) -> Result<JobEnd, HostError> {
         let end = self.host.job(host, job, dry_run).await.map_err(|error| self.masker.error(error))?;
         Ok(JobEnd { printed: self.masker.masked(end.printed), ..end })
+    }
+
+    async fn command_progress(&self, prefix: &str, from: u64) -> Result<CommandProgress, HostError> {
+        let progress = self.host.command_progress(prefix, from).await.map_err(|error| self.masker.error(error))?;
+        Ok(CommandProgress { printed: self.masker.masked(progress.printed), ..progress })
     }
 
     async fn lock(&self, prefix: &str, claim: &Claim) -> Result<Box<dyn LockGuard>, HostError> {

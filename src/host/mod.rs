@@ -4,13 +4,15 @@
 //! transfer or a call to the supervisor, over a transport (local or ssh). The simulator (`sim`) does the same
 //! operations in memory, so tests cover everything that the executor can do.
 
+mod command;
 mod masked;
 
+pub use command::{CommandProgress, CommandState};
 pub use masked::{MaskedHost, MaskedServices, Masker};
 
 use crate::desired::{Description, DesiredHost, DesiredJob, Instance, Software};
 use crate::history::JournalText;
-use crate::inventory::{DestroyRecord, FoundProcess, Hold, HostObservation, UndoRecord, Verdict};
+use crate::inventory::{DestroyRecord, FoundProcess, Hold, HostObservation, MaintenanceRecord, UndoRecord, Verdict};
 use crate::model::{Digest, HostName, InstanceId, Name, RoleId, ServiceName, Version};
 use crate::plan::GateKind;
 use async_trait::async_trait;
@@ -81,6 +83,12 @@ pub enum Op {
     /// Ends the supervisor and removes everything that es_cluster made; with `purge_data` also data, logs and these
     /// folders outside the prefix. Fails while an instance runs. `roles` are those that are known on the host.
     Destroy { host: Arc<DesiredHost>, roles: BTreeSet<RoleId>, purge_data: bool, folders: Vec<String> },
+    /// Writes or removes the record of a maintenance. The stage `Begun` forgets the command of an earlier turn.
+    RecordMaintenance { host: Arc<DesiredHost>, record: Option<MaintenanceRecord> },
+    /// Starts the operator's command, unless it was started in this turn. It goes on when the connection is lost.
+    BeginCommand { host: Arc<DesiredHost>, words: Vec<String> },
+    /// Begins a reboot, unless the host has another boot id by now.
+    Reboot { host: Arc<DesiredHost>, boot_id: String },
     /// Appends one line to a journal below `log/history/` and syncs it.
     Record { host: Arc<DesiredHost>, run: String, line: String },
 }
@@ -115,6 +123,9 @@ impl Op {
             | Self::Collect { host, .. }
             | Self::RecordDestroy { host, .. }
             | Self::Destroy { host, .. }
+            | Self::RecordMaintenance { host, .. }
+            | Self::BeginCommand { host, .. }
+            | Self::Reboot { host, .. }
             | Self::Record { host, .. } => host,
         }
     }
@@ -188,6 +199,8 @@ pub trait Host: Send + Sync {
     async fn job_report(&self, _prefix: &str, _role: &RoleId) -> Result<String, HostError> {
         Ok(String::new())
     }
+    /// The state of the command of a maintenance, and what it has printed from this byte on.
+    async fn command_progress(&self, prefix: &str, from: u64) -> Result<CommandProgress, HostError>;
     /// Takes the host's lock, held until the guard is dropped or this program ends.
     async fn lock(&self, prefix: &str, claim: &Claim) -> Result<Box<dyn LockGuard>, HostError>;
 }

@@ -11,6 +11,7 @@ mod hand_started;
 mod instances;
 mod job_reports;
 mod life;
+mod maintenance;
 mod old_unit;
 mod own_file;
 mod parse;
@@ -34,6 +35,7 @@ pub use folders::{below, folders, is_debris, temporary_names};
 pub use hand_started::{FoundProcess, InstallationFiles, files_request, parse_seek, seek_request, version_in_paths};
 pub use job_reports::{JobReport, JobReports, JobRunState, ScheduledRun, parse_job_report};
 pub use life::{life_request, parse_life};
+pub use maintenance::{MaintenanceRecord, MaintenanceStage, UnfinishedMaintenance};
 pub use old_unit::OldUnit;
 pub use own_file::{declared_folder, folder_in, single_settings, unfit};
 pub use parse::parse;
@@ -142,6 +144,9 @@ pub struct HostObservation {
     /// What a destruction of the platform would find.
     #[serde(default, skip_serializing_if = "Traces::is_empty")]
     pub traces: Traces,
+    /// The record of its last maintenance.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub maintenance: Option<MaintenanceRecord>,
     /// The platform's description that it carries.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub description: Option<DescriptionRecord>,

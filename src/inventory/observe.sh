@@ -425,6 +425,10 @@ records() {
         say '[destroy]'
         hex run/destroy
     fi
+    if [ -r run/maintenance.json ]; then
+        say '[maintenance]'
+        hex run/maintenance.json
+    fi
     value=
     [ -r description/current/about.json ] && { IFS= read -r value || :; } <description/current/about.json
     case $value in '' | *[![:print:]]*) ;; *) say "[description]$nl$value" ;; esac

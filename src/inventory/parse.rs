@@ -318,6 +318,9 @@ fn other(section: &Section<'_>, seen: &mut HostObservation, records: &mut HostRe
     } else if section.name == "destroy" {
         let record = serde_json::from_slice(&section.bytes()?).map_err(|_| bad_record("run/destroy".to_owned()))?;
         seen.traces.destroying = Some(record);
+    } else if section.name == "maintenance" {
+        let record = serde_json::from_slice(&section.bytes()?);
+        seen.maintenance = Some(record.map_err(|_| bad_record("run/maintenance.json".to_owned()))?);
     } else if let Some(name) = section.about("undo").filter(|name| is_folder_name(name)) {
         let undo = serde_json::from_slice(&section.bytes()?).map_err(|_| bad_record(format!("run/undo/{name}")))?;
         seen.undo.insert(name.to_owned(), undo);

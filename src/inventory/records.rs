@@ -35,6 +35,14 @@ pub struct Hold {
 }
 
 impl Hold {
+    /// The reason of the holds that `esapply maintain` makes. It ends these, and no others.
+    pub const FOR_MAINTENANCE: &str = "esapply maintain has not finished its host";
+
+    /// Whether `esapply maintain` has stopped the instance.
+    pub fn is_for_maintenance(&self) -> bool {
+        self.what == HoldKind::Stopped && self.why == Self::FOR_MAINTENANCE
+    }
+
     /// Whether it still holds for this declared content generation. A rollback holds only as long as the failed
     /// generation is declared.
     pub fn holds(&self, declared: Digest) -> bool {

@@ -75,6 +75,9 @@ kinds! {
     // What the executor adds.
     PickNext = "pick next";
     Accept = "accept";
+    Command = "command";
+    Reboot = "reboot";
+    Abandon = "abandon maintenance";
     StartAgain = "start again";
     RollBack = "roll back";
     RollBackCheckSafe = "roll back: check safe";

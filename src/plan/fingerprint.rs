@@ -110,6 +110,7 @@ fn words(name: &str, how: &str) -> String {
     match name.split_once(' ') {
         None if name == "boot" => "the host was rebooted".to_owned(),
         None if name == "destruction" => "`esapply destroy` has begun or ended".to_owned(),
+        None if name == "maintenance" => "`esapply maintain` has gone on".to_owned(),
         None => format!("its {name} changed"),
         Some(("file", path)) => format!("{path} {how}"),
         Some(("process", role)) => format!("the process of {role} was started, stopped or reloaded"),
@@ -137,6 +138,9 @@ fn whole(host: &HostObservation) -> BTreeMap<String, String> {
     }
     facts.extend(host.undo.keys().map(|name| (format!("undo {name}"), String::new())));
     facts.extend(host.traces.destroying.as_ref().map(|_| ("destruction".to_owned(), String::new())));
+    facts.extend(
+        host.maintenance.as_ref().map(|last| ("maintenance".to_owned(), format!("{} {:?}", last.number, last.stage))),
+    );
     facts
 }
 

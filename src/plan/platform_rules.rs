@@ -5,7 +5,7 @@ use super::known::Known;
 use super::safety::Safety;
 use super::{
     PlanInput, Refusal, Request, adoptions, data, deletions, descriptions, disks, failed_rules, host_rules, membership,
-    removal, request_rules, singleton, unfinished_destroy, versions,
+    removal, request_rules, singleton, unfinished_destroy, unfinished_maintenance, versions,
 };
 use crate::inventory::Observation;
 use crate::model::{HostName, ServiceName};
@@ -13,6 +13,7 @@ use std::collections::BTreeSet;
 
 pub(super) fn judge(known: &Known<'_>, safety: &mut Safety) {
     unfinished_destroy::judge(&known.input, safety);
+    unfinished_maintenance::warn(&known.input, safety);
     descriptions::judge(&known.input, safety);
     unobserved_hosts(known, safety);
     unprobed_instances(known, safety);

@@ -198,12 +198,18 @@ rules! {
 }
 
 impl Refusal {
-    /// An adoption would delete data. This is the one rule that can't be waived: adopt first, and change it then.
+    /// An adoption would delete data. It can't be waived: adopt first, and change it then.
     pub const ADOPTION_DELETES: &str = "adoption-deletes";
+
+    /// Another maintenance is unfinished. It can't be waived: finish or abandon that one.
+    pub const MAINTENANCE: &str = "maintenance";
+
+    /// A reboot would end more than its host, such as es_cluster itself. It can't be waived.
+    pub const REBOOT: &str = "reboot";
 
     /// Whether `--waive` has an effect on it.
     pub fn can_be_waived(&self) -> bool {
-        self.name.as_str() != Self::ADOPTION_DELETES
+        ![Self::ADOPTION_DELETES, Self::MAINTENANCE, Self::REBOOT].contains(&self.name.as_str())
     }
 
     /// One of the names above, as a name.

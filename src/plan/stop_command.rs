@@ -49,7 +49,7 @@ fn is_selected(known: &Known<'_>, facts: &Facts<'_>) -> bool {
 }
 
 /// Refuses hand-started and undeclared instances: they have no launcher that would honour the hold.
-fn refuse_unmanaged(known: &Known<'_>, safety: &mut Safety) {
+pub(super) fn refuse_unmanaged(known: &Known<'_>, safety: &mut Safety) {
     let is_hand_started = |facts: &Facts<'_>| facts.running().is_some_and(|running| running.stranger);
     for facts in known.instances.values().filter(|facts| is_selected(known, facts) && is_hand_started(facts)) {
         let message = format!("{} was started by hand and is not managed yet", facts.id());
@@ -118,7 +118,7 @@ impl<'p, 'a> ServiceStop<'p, 'a> {
         let (from, to) = earlier.map_or((None, None), |hold| (hold.from, hold.to));
         let hold = Action::Hold { what: HoldKind::Stopped, from, to };
         if facts.running().is_none() {
-            let is_held = earlier.is_some_and(|hold| hold.what == HoldKind::Stopped);
+            let is_held = earlier.is_some_and(|hold| hold.what == HoldKind::Stopped && !hold.is_for_maintenance());
             return (!is_held).then(|| step("hold", facts, vec![hold], Members::default()));
         }
         if !self.ends && facts.is_up() {

@@ -2,6 +2,7 @@
 
 use crate::apply::{ApplyOutcome, Event, EventKind, EventSubject, FailureReport, RunEnd};
 use crate::inventory::printable;
+use crate::plan::ActionKind;
 use crate::render::count;
 use std::time::Duration;
 
@@ -23,6 +24,9 @@ pub(super) fn lines(event: &Event) -> Vec<String> {
         EventKind::ActionEnded { subject: subject @ EventSubject::Instance(_), action, took, .. } => {
             about(subject, format!("{action}: done in {}", short(*took)))
         }
+        EventKind::ActionEnded {
+            subject, action: action @ (ActionKind::Command | ActionKind::Reboot), took, ..
+        } => about(subject, format!("{action}: done in {}", short(*took))),
         EventKind::StepEnded { step, subject: subject @ (EventSubject::Host(_) | EventSubject::Service(_)), took } => {
             about(subject, format!("{}: done in {}", step.0, short(*took)))
         }
@@ -41,6 +45,12 @@ pub(super) fn lines(event: &Event) -> Vec<String> {
         EventKind::Split { service, zone, stopping, of, rule, says, .. } => {
             let what = zone.as_ref().map_or_else(|| "the wave".to_owned(), |zone| format!("zone {zone}"));
             about(service, format!("{what} is split, {stopping} of {of} go now: {rule}: {}", printable(says, TEXT)))
+        }
+        EventKind::Turn { hosts, why } => {
+            about(&crate::render::hosts(hosts), format!("next turn ({})", printable(why, TEXT)))
+        }
+        EventKind::Printed { subject, lines, .. } => {
+            lines.iter().flat_map(|line| about(subject, format!("| {}", printable(line, TEXT)))).collect()
         }
         EventKind::Warned { subject, text } => about(subject, format!("warning: {}", printable(text, TEXT))),
         EventKind::Failed { bundle, .. } => about(&bundle.subject, format!("FAILED: {}", printable(&bundle.why, TEXT))),

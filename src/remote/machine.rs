@@ -6,8 +6,8 @@ use super::{BundleSource, Courier, Endpoint, Output, Script, ScriptLimits, Trans
 use crate::desired::{DesiredHost, DesiredJob, Instance};
 use crate::history::JournalText;
 use crate::host::{
-    Claim, FailureKind, Host, HostError, JobEnd, LockGuard, ObservationRequest, Op, ProcessState, ProcessWatch,
-    WantedJournals,
+    Claim, CommandProgress, FailureKind, Host, HostError, JobEnd, LockGuard, ObservationRequest, Op, ProcessState,
+    ProcessWatch, WantedJournals,
 };
 use crate::inventory::{ANSWER_LIMIT, FoundProcess, HostObservation, parse, parse_seek, printable, request};
 use crate::model::{HostName, RoleId, sh_quote};
@@ -155,7 +155,7 @@ fn last_words(output: &Output) -> String {
 }
 
 /// A script that calls functions of `change.sh` and others below a prefix. `sent` is the length of its input in bytes.
-fn below(prefix: &str, functions: &str, calls: &Calls, sent: usize) -> String {
+pub(super) fn below(prefix: &str, functions: &str, calls: &Calls, sent: usize) -> String {
     format!("{CHANGE}{functions}sent={sent}\ncd {}\n{}", sh_quote(prefix), calls.text())
 }
 
@@ -233,6 +233,9 @@ impl<T: Transport> Host for RemoteHost<T> {
             Op::Purge { host, role } => self.purge(host, role).await,
             Op::RecordDestroy { host, record } => self.record_destroy(host, record.as_ref()).await,
             Op::Destroy { host, roles, purge_data, folders } => self.destroy(host, roles, *purge_data, folders).await,
+            Op::RecordMaintenance { host, record } => self.record_maintenance(host, record.as_ref()).await,
+            Op::BeginCommand { host, words } => self.begin_command(host, words).await,
+            Op::Reboot { host, boot_id } => self.reboot(host, boot_id).await,
             Op::Record { host, run, line } => self.record(host, run, line).await,
         }
     }
@@ -262,6 +265,10 @@ impl<T: Transport> Host for RemoteHost<T> {
 
     async fn job(&self, host: &DesiredHost, job: &DesiredJob, dry_run: bool) -> Result<JobEnd, HostError> {
         self.run_job(host, job, dry_run).await
+    }
+
+    async fn command_progress(&self, prefix: &str, from: u64) -> Result<CommandProgress, HostError> {
+        self.follow_command(prefix, from).await
     }
 
     async fn lock(&self, prefix: &str, claim: &Claim) -> Result<Box<dyn LockGuard>, HostError> {

@@ -12,6 +12,7 @@ mod kernel;
 mod local;
 mod lock;
 mod machine;
+mod maintenance;
 mod old_unit;
 mod packages;
 mod processes;

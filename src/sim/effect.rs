@@ -29,6 +29,18 @@ impl SimHost {
                 }
                 self.at_once(self.cluster.world().settled(), op)
             }
+            Op::RecordMaintenance { record, .. } => {
+                self.record_maintenance(record.as_ref());
+                Ok(())
+            }
+            Op::BeginCommand { .. } => {
+                self.begin_command();
+                Ok(())
+            }
+            Op::Reboot { boot_id, .. } => {
+                self.reboot_from(boot_id);
+                Ok(())
+            }
             _ => {
                 let mut world = self.cluster.world();
                 self.at_once(world.settled(), op)
@@ -245,7 +257,11 @@ impl SimHost {
                 wrote.push(format!("{}/log/history/{run}.jsonl", host.prefix));
                 world.note(Effect::Recorded { host: self.name.clone(), line: line.clone() });
             }
-            Op::Stop { .. } | Op::StopUnsupervised { .. } => {}
+            Op::Stop { .. }
+            | Op::StopUnsupervised { .. }
+            | Op::RecordMaintenance { .. }
+            | Op::BeginCommand { .. }
+            | Op::Reboot { .. } => {}
         }
         if !wrote.is_empty() {
             world.note(Effect::Wrote { host: self.name.clone(), paths: wrote });

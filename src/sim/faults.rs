@@ -25,6 +25,10 @@ pub struct Faults {
     pub never_safe: BTreeSet<Name>,
     /// Settings whose writes fail.
     pub unwritable: BTreeSet<Name>,
+    /// Hosts on which the command of a maintenance fails.
+    pub failing_command: BTreeSet<HostName>,
+    /// Hosts that do not return from a reboot.
+    pub never_boots: BTreeSet<HostName>,
     /// No service has a leader.
     pub leaderless: bool,
     /// After the first failed start, no instance starts on any host.

@@ -7,7 +7,8 @@ use super::{SimCluster, observe};
 use crate::desired::Instance;
 use crate::history::JournalText;
 use crate::host::{
-    Claim, FailureKind, Host, HostError, LockGuard, ObservationRequest, Op, ProcessState, ProcessWatch, WantedJournals,
+    Claim, CommandProgress, FailureKind, Host, HostError, LockGuard, ObservationRequest, Op, ProcessState,
+    ProcessWatch, WantedJournals,
 };
 use crate::inventory::HostObservation;
 use crate::model::HostName;
@@ -129,6 +130,12 @@ impl Host for SimHost {
         let skip = history.len().saturating_sub(most);
         let journals = history.into_iter().skip(skip).filter(|(run, _)| is_wanted(run));
         Ok(journals.map(|(run, lines)| JournalText { run, lines: ends(lines), complete: whole }).collect())
+    }
+
+    async fn command_progress(&self, _prefix: &str, from: u64) -> Result<CommandProgress, HostError> {
+        self.cluster.alive().await;
+        self.reachable()?;
+        Ok(self.follow_command(from))
     }
 
     async fn lock(&self, _prefix: &str, claim: &Claim) -> Result<Box<dyn LockGuard>, HostError> {

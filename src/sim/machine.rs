@@ -2,7 +2,7 @@
 
 use crate::desired::DescriptionRecord;
 use crate::host::Claim;
-use crate::inventory::{CLibrary, DestroyRecord, Hold, HoldKind, SoftwareObservation, UndoRecord};
+use crate::inventory::{CLibrary, DestroyRecord, Hold, HoldKind, MaintenanceRecord, SoftwareObservation, UndoRecord};
 use crate::model::{Digest, SupervisorKind};
 use std::collections::{BTreeMap, BTreeSet};
 use tokio::time::Instant;
@@ -50,6 +50,10 @@ pub struct SimMachine {
     pub others: BTreeSet<String>,
     /// The record that the platform is being destroyed.
     pub destroying: Option<DestroyRecord>,
+    /// The record of its last maintenance.
+    pub maintenance: Option<MaintenanceRecord>,
+    /// The command of that maintenance.
+    pub command: Option<SimCommand>,
     /// The platform's description.
     pub description: Option<DescriptionRecord>,
     /// Leftovers of interrupted operations.
@@ -60,7 +64,21 @@ pub struct SimMachine {
     pub lock: Option<(u64, Claim)>,
 }
 
+/// The operator's command.
+#[derive(Debug, Clone, Copy)]
+pub struct SimCommand {
+    /// When it ends; `None` when a boot has cut it off.
+    pub ends: Option<Instant>,
+    /// Its exit status.
+    pub status: u8,
+}
+
 impl SimMachine {
+    /// Tells this boot from all others, also from those of other hosts.
+    pub fn boot_id(&self) -> String {
+        format!("boot of {}{}", self.prefix, ".again".repeat(self.reboots as usize))
+    }
+
     /// Keeps these kernel settings for the next boot, and sets those.
     pub(super) fn provide(&mut self, keep: &BTreeMap<String, u64>, set: &BTreeMap<String, u64>) {
         self.kept = Some(keep.clone()).filter(|keep| !keep.is_empty());
@@ -194,6 +212,9 @@ impl SimMachine {
     /// Reboots, with these process ids for its supervisor and its instances.
     pub(super) fn reboot(&mut self, supervisor: u32, pids: &[u32]) {
         self.reboots += 1;
+        if let Some(command) = &mut self.command {
+            command.ends = command.ends.filter(|ends| *ends <= Instant::now());
+        }
         let starts_at_boot = self.boot.is_some();
         let had_supervisor = self.supervisor.take().is_some();
         // The script starts the supervisor that was declared when it was written.

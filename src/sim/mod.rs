@@ -13,6 +13,7 @@ mod generations;
 mod host;
 mod interrupted;
 mod machine;
+mod maintenance;
 mod observe;
 mod old_unit;
 mod placement;
@@ -23,7 +24,7 @@ mod world;
 
 pub use behaviour::Behaviour;
 pub use faults::{Crash, FaultTime, Faults, GenerationFault};
-pub use machine::{Data, Generation, SimInstance, SimMachine, SimProcess, SimUnit};
+pub use machine::{Data, Generation, SimCommand, SimInstance, SimMachine, SimProcess, SimUnit};
 pub use placement::{DataPiece, PLACEMENT_RULE};
 pub use trace::{Effect, Traced};
 

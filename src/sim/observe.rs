@@ -18,7 +18,7 @@ pub(super) fn observe(machine: &SimMachine, wanted: &ObservationRequest) -> Host
     };
     HostObservation {
         ssh_client: true,
-        boot_id: format!("boot{}", ".again".repeat(machine.reboots as usize)),
+        boot_id: machine.boot_id(),
         uid: 0,
         memory: 1 << 40,
         closed: None,
@@ -48,6 +48,7 @@ pub(super) fn observe(machine: &SimMachine, wanted: &ObservationRequest) -> Host
         undo: machine.undo.clone(),
         leftover_data: machine.left_data.clone(),
         traces: machine.traces(),
+        maintenance: machine.maintenance.clone(),
         description: machine.description.clone(),
         debris: machine.debris.iter().cloned().collect(),
     }

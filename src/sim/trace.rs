@@ -42,6 +42,10 @@ pub enum Effect {
     Wrote { host: HostName, paths: Vec<String> },
     /// Paths that were removed.
     Removed { host: HostName, paths: Vec<String> },
+    /// The command of a maintenance was started.
+    Command { host: HostName },
+    /// A reboot began.
+    Reboot { host: HostName },
     /// A lock was taken.
     Locked { host: HostName },
     /// A journal line.
@@ -78,6 +82,8 @@ impl Effect {
             | Self::Hold { instance, .. } => Some(&instance.host),
             Self::Wrote { host, .. }
             | Self::Removed { host, .. }
+            | Self::Command { host }
+            | Self::Reboot { host }
             | Self::Locked { host }
             | Self::Recorded { host, .. } => Some(host),
             Self::Setting { .. } | Self::Call { .. } => None,

@@ -53,6 +53,7 @@ mod layout;
 mod leaving;
 mod local_host;
 mod locked;
+mod maintenance;
 mod membership;
 mod mirror;
 mod mirror_commands;

@@ -49,6 +49,7 @@ mod load;
 mod look;
 mod lost;
 mod machines;
+mod maintenance;
 mod masters;
 mod memcached;
 mod module_mistakes;

@@ -6,6 +6,7 @@ mod destroy;
 mod disks;
 mod journals;
 pub(crate) mod lab;
+mod maintenance;
 mod ports;
 mod processes;
 mod resident;

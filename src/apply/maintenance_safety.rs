@@ -1,0 +1,87 @@
+//! Whether all instances of some hosts may stop now. Those of one service are judged as a set.
+
+use super::gate::Wait;
+use super::maintained_host::{MaintainedHost, MaintenanceRun};
+use super::roll::{Halt, InstanceRoll};
+use super::step_error::Cause;
+use super::stop_safety::stop_limit;
+use crate::desired::Instance;
+use crate::inventory::Verdict;
+use crate::model::{InstanceId, ServiceName};
+use crate::plan::{ActionKind, Refusal};
+use futures::future::join_all;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+/// How long a stop may be unsafe after its hooks. Their settings may be what keeps the service from recovering.
+const AFTER_HOOKS: Duration = Duration::from_mins(1);
+
+/// How much is asked of a service.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Scrutiny {
+    /// Its health, its rules, its budget and its quorum.
+    Full,
+    /// All but its health, which was just seen.
+    Rules,
+}
+
+impl MaintenanceRun<'_> {
+    /// Waits until the instances may stop together. The wait is an action of this host.
+    pub(super) async fn await_safe(
+        &self,
+        host: &MaintainedHost<'_>,
+        rolls: &[&InstanceRoll<'_>],
+        scrutiny: Scrutiny,
+    ) -> Result<(), Halt> {
+        let Some(slowest) = rolls.iter().max_by_key(|roll| stop_limit(&roll.instance)) else { return Ok(()) };
+        let within = if scrutiny == Scrutiny::Full { stop_limit(&slowest.instance) } else { AFTER_HOOKS };
+        let wait = Wait { ends_when_halting: true, ..Wait::new(&host.step, host.subject(), "safe to stop", within) };
+        let check = || async {
+            let judged = self.may_stop(rolls, scrutiny).await;
+            Verdict { holds: judged.is_ok(), unknown: false, says: judged.err().unwrap_or_default() }
+        };
+        let safe = async { self.run.wait_for(&wait, check).await.map_err(|trouble| trouble.gate_as(Cause::Unsafe)) };
+        host.recorded(ActionKind::CheckSafe, safe).await
+    }
+
+    /// Judges once. The error names the first service that objects.
+    pub(super) async fn may_stop(&self, rolls: &[&InstanceRoll<'_>], scrutiny: Scrutiny) -> Result<(), String> {
+        let mut by_service: BTreeMap<&ServiceName, Vec<&InstanceRoll<'_>>> = BTreeMap::new();
+        for roll in rolls {
+            by_service.entry(&roll.instance.service).or_default().push(roll);
+        }
+        let judged = by_service.iter().map(|(service, rolls)| async move {
+            self.service_may_stop(rolls, scrutiny).await.map_err(|why| format!("{service}: {why}"))
+        });
+        join_all(judged).await.into_iter().collect()
+    }
+
+    async fn service_may_stop(&self, rolls: &[&InstanceRoll<'_>], scrutiny: Scrutiny) -> Result<(), String> {
+        let run = self.run;
+        let instances: Vec<&Instance> = rolls.iter().map(|roll| &*roll.instance).collect();
+        // Stopping instances that do not serve takes nothing away.
+        if run.down(&instances).await.len() == instances.len() {
+            return Ok(());
+        }
+        let members: BTreeSet<&InstanceId> = rolls.iter().flat_map(|roll| roll.roll.members.iter()).collect();
+        let members: Vec<InstanceId> = members.into_iter().cloned().collect();
+        let members = (scrutiny == Scrutiny::Full).then_some(members.as_slice());
+        let on_one_host = instances.windows(2).all(|pair| matches!(pair, [a, b] if a.id.host == b.id.host));
+        if on_one_host && instances.iter().all(|instance| self.plan.judged_alone.contains(&instance.id)) {
+            return self.each_may_stop(&instances, members).await;
+        }
+        run.judge_together(&instances, members).await.map_err(|objection| objection.to_string())
+    }
+
+    /// For instances that nothing can judge as a set, which the operator has waived. Their votes still count together.
+    async fn each_may_stop(&self, instances: &[&Instance], members: Option<&[InstanceId]>) -> Result<(), String> {
+        let run = self.run;
+        for instance in instances {
+            run.judge_together(&[instance], members).await.map_err(|objection| objection.to_string())?;
+        }
+        let Some(first) = instances.first().filter(|_| !run.waived(Refusal::QUORUM)) else { return Ok(()) };
+        let mut others = run.others_of_service(first);
+        others.retain(|other| other.id.host != first.id.host);
+        run.check_quorum(instances, &others, &run.down(&others).await)
+    }
+}

@@ -1,0 +1,209 @@
+//! The work on a host whose instances are stopped: the operator's command, and the reboot.
+
+use super::collect_report::seconds;
+use super::events::EventKind;
+use super::gate::Wait;
+use super::maintained_host::MaintainedHost;
+use super::roll::Halt;
+use super::step_error::{Cause, StepError};
+use crate::host::{CommandState, FailureKind, ObservationRequest, Op};
+use crate::inventory::{HostObservation, MaintenanceStage, Verdict, printable};
+use crate::plan::{ActionKind, MaintenanceWork};
+use std::collections::VecDeque;
+use std::sync::{Arc, PoisonError};
+use std::time::Duration;
+use tokio::time::{Instant, sleep};
+
+/// The pause between two looks at a command, or at a host that boots.
+const LOOK_EVERY: Duration = Duration::from_millis(500);
+
+/// How many of the last lines of a failed command are in its report.
+const LAST_LINES: usize = 20;
+
+/// Longest line of a command, in characters.
+const LINE: usize = 500;
+
+/// How the work on a host has ended.
+pub(super) enum WorkEnd {
+    Done,
+    /// The command has failed. The host's next turn runs it again.
+    CommandFailed(Halt),
+    /// Something else has failed; instances can start.
+    Failed(Halt),
+    /// The command still runs, or the host has not returned: its instances stay down.
+    Away(Halt),
+}
+
+/// What a command has printed so far.
+#[derive(Default)]
+pub(super) struct CommandOutput {
+    read: u64,
+    last_lines: VecDeque<String>,
+}
+
+impl MaintainedHost<'_> {
+    /// Does what is left of the work.
+    pub(super) async fn work(&self, work: &MaintenanceWork) -> WorkEnd {
+        if self.stage() == MaintenanceStage::Begun {
+            if !work.command.is_empty() {
+                match self.run_command(&work.command).await {
+                    WorkEnd::Done => {}
+                    failed => return failed,
+                }
+            }
+            if let Err(halt) = self.record_patched().await {
+                return WorkEnd::Failed(halt);
+            }
+        }
+        match self.stage() {
+            MaintenanceStage::Patched { boot_id } if self.has_work_left(work) => self.reboot(&boot_id).await,
+            _ => WorkEnd::Done,
+        }
+    }
+
+    async fn record_patched(&self) -> Result<(), Halt> {
+        self.reach(MaintenanceStage::Patched { boot_id: self.observed_boot_id().to_owned() }).await
+    }
+
+    /// Starts the command, unless a lost run has done that, and waits for its end.
+    async fn run_command(&self, words: &[String]) -> WorkEnd {
+        let (mut output, mut has_failed, mut may_run) = (CommandOutput::default(), false, false);
+        let command = async {
+            let op = Op::BeginCommand { host: Arc::clone(&self.host), words: words.to_vec() };
+            may_run = true;
+            self.maintenance.run.operate(&op).await?;
+            let state = self.follow_command(&mut output).await?;
+            may_run = false;
+            let why = match state {
+                CommandState::Ended(0) => return Ok(()),
+                CommandState::Ended(status) => format!("the command ended with exit code {status}"),
+                _ => "the command was cut off: the host has booted meanwhile, or the command was killed".to_owned(),
+            };
+            has_failed = true;
+            Err(StepError::new(Cause::Gate, why))
+        };
+        let Err(mut halt) = self.recorded(ActionKind::Command, command).await else { return WorkEnd::Done };
+        if let Halt::Failed(report) = &mut halt {
+            report.log = output.last_lines.into();
+        }
+        match (may_run, has_failed) {
+            (true, _) => WorkEnd::Away(halt),
+            (false, true) => WorkEnd::CommandFailed(halt),
+            (false, false) => WorkEnd::Failed(halt),
+        }
+    }
+
+    /// Shows the output of the command while it runs. A command is never killed.
+    pub(super) async fn follow_command(&self, output: &mut CommandOutput) -> Result<CommandState, StepError> {
+        let run = self.maintenance.run;
+        let within = self.maintenance.plan.request.command_within;
+        let wait = Wait::new(&self.step, self.subject(), "done with the command", within);
+        let (host, began) = (run.host(self.name())?, Instant::now());
+        loop {
+            // An upgrade may restart the network or sshd, so an error is only waited for.
+            let says = match host.command_progress(&self.host.prefix, output.read).await {
+                Ok(progress) => {
+                    output.read = progress.next;
+                    self.show(&progress.printed, progress.left_out, output).await;
+                    if progress.state != CommandState::Runs {
+                        return Ok(progress.state);
+                    }
+                    "it still runs".to_owned()
+                }
+                Err(error) => error.message,
+            };
+            run.locks_held().await?;
+            if began.elapsed() >= within {
+                let why = format!("the command has not ended within {} (--command-timeout): {says}", seconds(within));
+                return Err(StepError::new(Cause::Gate, why));
+            }
+            run.tell_waiting(&wait, says, began.elapsed()).await;
+            sleep(LOOK_EVERY).await;
+        }
+    }
+
+    async fn show(&self, printed: &str, left_out: u64, output: &mut CommandOutput) {
+        let gap = (left_out > 0).then(|| format!("… {left_out} bytes are in {}/run/maintenance.out", self.host.prefix));
+        // A progress bar draws its line again after a carriage return.
+        let last_drawn = printed.lines().filter_map(|line| line.trim_end().rsplit('\r').next());
+        let lines: Vec<String> = gap.into_iter().chain(last_drawn.map(|line| printable(line, LINE))).collect();
+        if lines.is_empty() {
+            return;
+        }
+        output.last_lines.extend(lines.iter().cloned());
+        output.last_lines.drain(..output.last_lines.len().saturating_sub(LAST_LINES));
+        let printed = EventKind::Printed { step: self.step.clone(), subject: self.subject(), lines };
+        self.maintenance.run.tell(printed).await;
+    }
+
+    /// Reboots the host and locks it again. Meanwhile the locks of the other hosts keep other runs out.
+    async fn reboot(&self, boot_id: &str) -> WorkEnd {
+        let run = self.maintenance.run;
+        let mut is_away = false;
+        let reboot = async {
+            let requested =
+                run.operate(&Op::Reboot { host: Arc::clone(&self.host), boot_id: boot_id.to_owned() }).await;
+            if requested.as_ref().is_err_and(|trouble| trouble.cause == Cause::Host(FailureKind::Stop)) {
+                return requested;
+            }
+            is_away = true;
+            run.locks.lock().unwrap_or_else(PoisonError::into_inner).retain(|(host, _)| host != self.name());
+            let within = self.maintenance.plan.request.boot_within;
+            let wait = Wait::new(&self.step, self.subject(), "back from its reboot", within);
+            run.wait_for(&wait, || self.has_returned(boot_id)).await?;
+            is_away = false;
+            Ok(())
+        };
+        match self.recorded(ActionKind::Reboot, reboot).await {
+            Ok(()) => WorkEnd::Done,
+            Err(halt) if is_away => WorkEnd::Away(halt),
+            Err(halt) => WorkEnd::Failed(halt),
+        }
+    }
+
+    async fn has_returned(&self, boot_id: &str) -> Verdict {
+        match self.lock_new_boot(boot_id).await {
+            Ok(()) => Verdict { holds: true, unknown: false, says: String::new() },
+            Err(trouble) => {
+                sleep(LOOK_EVERY).await;
+                Verdict { holds: false, unknown: false, says: trouble.why }
+            }
+        }
+    }
+
+    async fn lock_new_boot(&self, boot_id: &str) -> Result<(), StepError> {
+        let (run, seen) = (self.maintenance.run, self.observe().await?);
+        if seen.boot_id == boot_id {
+            return Err(StepError::new(Cause::Gate, "it has not gone down yet"));
+        }
+        // sshd may answer before the disk of the prefix is mounted.
+        if seen.maintenance.is_none() {
+            return Err(StepError::new(Cause::Gate, format!("it has booted, and {} is not there", self.host.prefix)));
+        }
+        let guard = run.host(self.name())?.lock(&self.host.prefix, &run.options.claim).await?;
+        run.locks.lock().unwrap_or_else(PoisonError::into_inner).push((self.name().clone(), Arc::from(guard)));
+        Ok(())
+    }
+
+    async fn observe(&self) -> Result<HostObservation, StepError> {
+        let run = self.maintenance.run;
+        let wanted = ObservationRequest {
+            host: Arc::clone(&self.host),
+            instances: run.instances_on(self.name()),
+            verify: false,
+        };
+        Ok(run.host(self.name())?.observe(&wanted).await?)
+    }
+
+    /// Starts supervisord if it is down. The boot script does not, while all instances are held.
+    pub(super) async fn start_supervisor(&self) -> Result<(), Halt> {
+        if self.host.supervisor.supervisord().is_none() {
+            return Ok(());
+        }
+        if self.or_halt(None, self.observe().await).await?.supervisor.pid.is_some() {
+            return Ok(());
+        }
+        let op = Op::Supervise { host: Arc::clone(&self.host) };
+        self.recorded(ActionKind::Supervise, self.maintenance.run.operate(&op)).await
+    }
+}

@@ -1,0 +1,168 @@
+//! What the operator sees of a run, whatever its command: the plan, the question, the progress and the exit code.
+
+use super::claim::{claim, run_name};
+use super::error::CliError;
+use super::events;
+use super::exit::Exit;
+use super::flags::RunFlags;
+use super::format::{self, PlainFormat};
+use super::signals::cancel_on_signals;
+use super::terminal::Terminal;
+use crate::apply::{ApplyOptions, ApplyOutcome, Cancel, Event};
+use crate::desired::Platform;
+use crate::plan::{Outcome, Plan, PlanReport, Refusal};
+use crate::progress::{self, Eta, ProgressStyle, RunReport};
+use crate::render::{self, Format, RolePlaces, ShownPlan, TextOptions};
+use std::io::Write;
+use std::time::Duration;
+use tokio::sync::mpsc;
+use tokio::task::JoinHandle;
+
+/// Steps that run at the same time, where the plan allows it.
+const PARALLEL_STEPS: usize = 50;
+
+/// Events that may wait for their reader.
+const EVENTS: usize = 1024;
+
+/// How long the report of a run may take after its last event.
+const REPORT_WITHIN: Duration = Duration::from_secs(10);
+
+/// The run of one plan, on a terminal.
+pub(super) struct RunView<'a> {
+    pub(super) plan: &'a Plan,
+    pub(super) flags: &'a RunFlags,
+    pub(super) terminal: &'a Terminal,
+}
+
+impl RunView<'_> {
+    /// Prints the text of the plan: with `--quiet` only when it has to be confirmed, with JSON on standard error.
+    pub(super) fn show(&self, text: &str) {
+        // Without the plan a refusal would have no reason.
+        let silent = self.flags.quiet && self.flags.yes && self.plan.outcome() != Outcome::Refused;
+        match self.flags.format {
+            PlainFormat::Text if silent => {}
+            PlainFormat::Text => self.terminal.print(text),
+            PlainFormat::Json => {
+                self.terminal.print(&events::planned(self.plan));
+                if !silent {
+                    self.terminal.complain(text);
+                }
+            }
+        }
+    }
+
+    /// Writes the test report of the plan, if one is wanted. That of the run replaces it.
+    pub(super) fn write_plan_report(&self, report: &PlanReport, platform: &Platform) -> Result<(), CliError> {
+        let Some(path) = &self.flags.junit else { return Ok(()) };
+        let shown = ShownPlan { plan: self.plan, report, platform, places: &RolePlaces::new() };
+        format::write(path, &render::plan(Format::Junit, &shown, &TextOptions::default()))
+    }
+
+    /// Starts the executor, shows its progress on standard error, and listens to signals.
+    pub(super) async fn run(
+        &self,
+        eta: Option<Eta>,
+        execute: impl AsyncFnOnce(ApplyOptions, mpsc::Sender<Event>, Cancel) -> ApplyOutcome,
+    ) -> ApplyOutcome {
+        let cancel = Cancel::new();
+        let listener = tokio::spawn(cancel_on_signals(cancel.clone()));
+        let (events, receiver) = mpsc::channel(EVENTS);
+        let progress = self.show_progress(receiver, eta);
+        let claim = claim();
+        let run = run_name(&claim);
+        let options = ApplyOptions {
+            parallel: PARALLEL_STEPS,
+            lock_within: self.flags.lock_timeout,
+            ..ApplyOptions::new(claim, run, false)
+        };
+        let outcome = execute(options, events, cancel).await;
+        // The events have ended, so this task ends too. Its panic must not hide the outcome.
+        let report = tokio::time::timeout(REPORT_WITHIN, progress).await.ok().and_then(Result::ok);
+        listener.abort();
+        let report = report.and_then(|report| report.junit(self.plan.cluster.as_str()));
+        if let (Some(path), Some(report)) = (&self.flags.junit, report)
+            && let Err(error) = format::write(path, &report)
+        {
+            // The exit code tells how the run ended, also when its report can't be written.
+            self.terminal.complain(&error.render(self.terminal.colour_of_stderr()));
+        }
+        outcome
+    }
+
+    /// Shows events in a task of its own until the run has ended.
+    fn show_progress(&self, events: mpsc::Receiver<Event>, eta: Option<Eta>) -> JoinHandle<RunReport> {
+        let style = match (self.flags.quiet, self.terminal.is_live()) {
+            (true, _) => ProgressStyle::Quiet,
+            (false, true) => ProgressStyle::Terminal,
+            (false, false) => ProgressStyle::Plain,
+        };
+        let json = self.flags.format == PlainFormat::Json;
+        tokio::spawn(async move {
+            let (mut stderr, mut stdout) = (std::io::stderr(), std::io::stdout());
+            let json: Option<&mut (dyn Write + Send)> = if json { Some(&mut stdout) } else { None };
+            progress::run(events, style, &mut stderr, json, eta).await
+        })
+    }
+}
+
+/// Whether there is something to apply; an error when the plan can't be applied.
+pub(super) fn has_steps(plan: &Plan) -> Result<bool, CliError> {
+    match plan.outcome() {
+        Outcome::Nothing => Ok(false),
+        Outcome::Changes => Ok(!plan.steps.is_empty()),
+        Outcome::Refused => Err(refused(plan)),
+        Outcome::Unobserved => Err(CliError::with_help(
+            "a host could not be observed; nothing was changed",
+            "make it reachable, or plan without it: --without HOST",
+        )
+        .exiting(Exit::Unobserved)),
+    }
+}
+
+fn refused(plan: &Plan) -> CliError {
+    let mut names: Vec<&str> = Vec::new();
+    for refusal in plan.standing_refusals() {
+        if !names.contains(&refusal.name.as_str()) {
+            names.push(refusal.name.as_str());
+        }
+    }
+    let help = if plan.standing_refusals().all(Refusal::can_be_waived) {
+        "follow the help of each refusal above, or waive it with --waive NAME=\"reason\""
+    } else {
+        "follow the help of each refusal above"
+    };
+    CliError::with_help(format!("refused: {}; nothing was changed", names.join(", ")), help).exiting(Exit::Refused)
+}
+
+/// Asks whether to apply the plan.
+pub(super) fn confirm(plan: &Plan, terminal: &Terminal) -> Result<(), CliError> {
+    let question = if plan.steps.iter().any(|step| step.no_return && step.phase.is_some()) {
+        "\nThis plan has a point of no return: after it, the previous version can't run again. \
+         Type 'yes' to apply the plan: "
+    } else if plan.deletes_data() {
+        "\nThis plan has a point of no return: it deletes data. Type 'yes' to apply the plan: "
+    } else {
+        "\nType 'yes' to apply this plan: "
+    };
+    match terminal.ask(question) {
+        Some(true) => Ok(()),
+        Some(false) => Err(CliError::new("not confirmed; nothing was changed")),
+        None => Err(CliError::with_help(
+            "no terminal to confirm on; nothing was changed",
+            "pass --yes to apply without confirmation",
+        )),
+    }
+}
+
+pub(super) fn exit_of(outcome: &ApplyOutcome) -> Exit {
+    match outcome.exit_code() {
+        0 => Exit::Done,
+        3 => Exit::Unobserved,
+        4 => Exit::Unhealthy,
+        5 => Exit::Stale,
+        6 => Exit::Locked,
+        7 => Exit::Refused,
+        130 => Exit::Interrupted,
+        _ => Exit::Error,
+    }
+}

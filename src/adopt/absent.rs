@@ -2,7 +2,7 @@
 
 use super::notes::AdoptionNotes;
 use super::read::{AdoptedInstance, said_of_member};
-use crate::import::ListedMember;
+use crate::import::{CarriedZone, ListedMember};
 use crate::inventory::printable;
 use crate::model::{Cluster, HostSpec};
 use std::collections::{BTreeMap, BTreeSet};
@@ -70,6 +70,7 @@ fn like_others<'m>(
         host,
         lines,
         free,
+        zone: first.zone.as_ref().map(CarriedZone::without_value),
         ours,
         unit: None,
         original: None,

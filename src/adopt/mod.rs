@@ -20,6 +20,7 @@ mod starter;
 mod todos;
 mod versions;
 mod write;
+mod zones;
 
 use crate::diag::SourceId;
 use crate::import::{Validator, reviewed};
@@ -96,7 +97,8 @@ pub fn adopt(
     let one_of_each_host = looked.iter().filter_map(|(name, found)| {
         Some((name, found.as_ref().ok()?.iter().find(|process| !process.processor.is_empty())?))
     });
-    let given = processors::declare(given, cluster, one_of_each_host, &mut notes);
+    let with_processors = processors::declare(given, cluster, one_of_each_host, &mut notes);
+    let given = zones::declare(with_processors, given, cluster, &mut instances, &mut notes);
     let versions = versions::PlatformVersions::of(cluster, modules, &instances, &mut notes);
     let groups = groups::groups(instances, &versions, &mut notes);
     let instances = groups.iter().map(|group| group.members.len()).sum();

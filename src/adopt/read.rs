@@ -7,8 +7,8 @@ use super::java::OptionSorter;
 use super::notes::AdoptionNotes;
 use super::{ports, software, starter, todos};
 use crate::import::{
-    Carried, CarriedFile, FileHost, ListedMember, carry_settings, is_folder, list_line, members, param_line, quoted,
-    takes_ids, with_words,
+    Carried, CarriedFile, CarriedZone, FileHost, ListedMember, carry_settings, is_folder, list_line, members,
+    param_line, quoted, takes_ids, with_words,
 };
 use crate::inventory::{FoundProcess, printable, single_settings, unfit};
 use crate::model::{Cluster, FileFormat, HostName, HostSpec, Module, ModuleName, Name, ParamType, Version};
@@ -29,6 +29,8 @@ pub(super) struct AdoptedInstance<'m> {
     pub(super) lines: BTreeMap<String, String>,
     /// Settings that stay settings, with their values as KDL.
     pub(super) free: BTreeMap<String, String>,
+    /// What its settings say of its zone.
+    pub(super) zone: Option<CarriedZone>,
     /// Settings and Java options that the module makes itself.
     pub(super) ours: BTreeSet<String>,
     /// Its data folder, if it has exactly one.
@@ -123,6 +125,7 @@ impl<'m> HostReader<'_, 'm> {
             service: installation.known.service_key.as_ref().and_then(|key| identifying(installation, key)),
             lines,
             free: carried.free,
+            zone: carried.zone,
             ours,
             data: folders.pop(),
             unit: starter::unit(found, notes),

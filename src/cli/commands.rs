@@ -16,7 +16,7 @@ use crate::artifact;
 use crate::config;
 use crate::diag::Sources;
 use crate::host::Connections as _;
-use crate::inventory::Snapshot;
+use crate::inventory::{Snapshot, zone_losses};
 use crate::model::HostName;
 use crate::plan::rehearsal;
 use crate::probe;
@@ -40,9 +40,12 @@ pub(crate) async fn status(
         terminal.complain(&format!("note: {}; {}\n", unfinished.state(), unfinished.ways_out()));
     }
     let mut status = render::status(&platform, &inventory);
+    let mut losses = zone_losses(&platform, &inventory);
     if let Some(connections) = &connections {
         status = status.with_jobs(render::jobs(&platform, &jobs::read(&platform, connections).await));
+        probe::judge_zone_losses(&platform, &mut losses, &*connections.services()).await;
     }
+    let status = status.with_zones(&platform, &losses);
     terminal.print(&match format {
         PlainFormat::Text => status.text(terminal.colour()),
         PlainFormat::Json => status.json(),

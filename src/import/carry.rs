@@ -1,5 +1,6 @@
 //! A service's own file → parameters, free configuration, declared secrets, comments.
 
+use super::carried_zone::CarriedZone;
 use super::derived::{self, FileHost, FileScope};
 use super::folders::data_line;
 use super::free_values::{FreeValues, SECRET};
@@ -23,6 +24,8 @@ pub(crate) struct Carried {
     pub(crate) words: BTreeMap<String, BTreeMap<String, bool>>,
     /// Settings for `config { … }`, with what stands behind their names in KDL. A repeated one goes on in further lines.
     pub(crate) free: BTreeMap<String, String>,
+    /// What it says of its zone. The setting is also among the others.
+    pub(crate) zone: Option<CarriedZone>,
     /// Settings that the module computes itself.
     pub(crate) ours: Vec<String>,
     /// Keys that have no effect in the file.
@@ -87,8 +90,11 @@ pub(super) fn read(
     }
     reader.carried.overruled = overruled;
     reader.add_signs(&said);
+    let version = source.version.or(source.module.release.tested.first());
+    let names = derived::names_for(&said, source.import, source.host, scope, version);
+    reader.carried.zone = CarriedZone::of(source.import, &said, &names);
     if has_file {
-        reader.add_derived(&mut said, scope);
+        reader.add_derived(&mut said, &names);
     }
     reader.add_vendor_defaults(&mut said, has_file);
     reader.all(said);
@@ -119,12 +125,10 @@ impl SettingsReader<'_, '_> {
     }
 
     /// Adds the lines of `derive`, and takes their settings out of `said`.
-    fn add_derived(&mut self, said: &mut SettingsByKey, scope: FileScope) {
-        let CarriedFile { path, module, import, host, version, .. } = *self.source;
-        let version = version.or(module.release.tested.first());
-        let names = derived::names_for(said, import, host, scope, version);
+    fn add_derived(&mut self, said: &mut SettingsByKey, names: &serde_json::Value) {
+        let CarriedFile { path, import, .. } = *self.source;
         for derived in &import.derived {
-            match derived::lines(derived, said, &names) {
+            match derived::lines(derived, said, names) {
                 Ok(lines) => {
                     self.carried.params.extend(lines.params);
                     self.carried.notes.extend(lines.notes.iter().map(|note| format!("{path}: {note}")));
@@ -265,7 +269,11 @@ impl SettingsReader<'_, '_> {
             }
             Some(ParamType::Map) => {
                 let rest = key.strip_prefix(name.trim_end_matches('*')).unwrap_or(key);
-                self.maps.entry(param.clone()).or_default().push(format!("{}={}", quoted(rest), quoted(&text)));
+                let entry = format!("{}={}", quoted(rest), quoted(&text));
+                if let Some(zone) = self.carried.zone.as_mut().filter(|zone| zone.key == key) {
+                    zone.entry = Some((param.to_string(), entry.clone()));
+                }
+                self.maps.entry(param.clone()).or_default().push(entry);
             }
             _ => self.param(key, param, rule, &setting.value),
         }

@@ -114,7 +114,7 @@ fn text_of(derived: &DerivedLines, has_settings: bool, context: &Value) -> Resul
 }
 
 /// The text for each row that its condition holds for.
-fn texts(derived: &DerivedText, context: &Value) -> Result<Vec<String>, ExprError> {
+pub(super) fn texts(derived: &DerivedText, context: &Value) -> Result<Vec<String>, ExprError> {
     let rows = match derived.each.as_ref().map(|each| expr::eval(&each.0.value, context)).transpose()? {
         Some(Value::Array(rows)) => rows,
         single => vec![single.unwrap_or_default()],

@@ -64,6 +64,7 @@ impl<'l> ImportFiles<'l> {
                 self.notes.append(&mut carried.notes);
                 add_new(&mut role.refused, std::mem::take(&mut carried.refused));
                 add_new(&mut role.comments, comments(&file.path, &carried));
+                role.zones.extend(carried.zone.take().map(|zone| (host.clone(), zone)));
                 bodies.insert(host.clone(), body(listed, carried));
             }
             let Some(settings) = file.settings else { continue };

@@ -4,6 +4,7 @@ use super::patterns::{format_of, own_settings};
 use super::quoted;
 use super::role::ImportedRole;
 use super::values::words;
+use super::zones::HostZones;
 use crate::config::uses_number;
 use crate::model::{HostName, Module};
 use crate::settings::{self, Setting, SettingValue};
@@ -96,7 +97,7 @@ pub(super) fn number_in(host: &HostName) -> Option<u32> {
 }
 
 /// The lines of the section `hosts`. A host whose name has no number is given one that no other has.
-pub(super) fn hosts(hosts: &BTreeSet<HostName>) -> String {
+pub(super) fn hosts(hosts: &BTreeSet<HostName>, zones: &HostZones) -> String {
     let mut text = String::new();
     let numbers = numbers(hosts);
     for host in hosts {
@@ -104,8 +105,9 @@ pub(super) fn hosts(hosts: &BTreeSet<HostName>) -> String {
             (None, Some(number)) => format!(" number={number}{GUESSED}"),
             _ => String::new(),
         };
+        let zone = zones.get(host).map(|zone| format!(" zone={}", quoted(zone.as_str()))).unwrap_or_default();
         // Writing to a String can't fail.
-        let _ = writeln!(text, "{0} address={0}{number}", quoted(host.as_str()));
+        let _ = writeln!(text, "{0} address={0}{zone}{number}", quoted(host.as_str()));
     }
     text
 }

@@ -2,6 +2,7 @@
 //!
 //! No service is named here: the `import` node of its module has everything about it.
 
+mod carried_zone;
 mod carry;
 mod compare;
 mod crontab;
@@ -24,11 +25,13 @@ mod validator;
 mod values;
 mod versions;
 mod written;
+mod zones;
 
 pub(crate) use crate::config::is_folder;
 use crate::diag::SourceId;
 use crate::layout;
 use crate::model::{HostName, Module, Name, ParamType, Value};
+pub(crate) use carried_zone::CarriedZone;
 pub(crate) use carry::{Carried, CarriedFile, carry_settings};
 pub use crontab::is_crontab;
 pub(crate) use derived::FileHost;
@@ -45,6 +48,7 @@ use std::sync::Arc;
 pub use validator::Validator;
 use versions::ImportedVersions;
 pub(crate) use written::{comment, quoted, quoted_key};
+pub(crate) use zones::{HostZones, ZonedInstance, agreed_zones, with_zones, zones_todo};
 
 /// The result.
 #[derive(Debug, Clone)]
@@ -81,6 +85,8 @@ pub fn import(legacy: &ConfigFolder, modules: &[Arc<Module>], validator: &Valida
     let jobs = crontab::roles(&legacy.crontabs, modules, &drafts, &hosts, &mut files.notes);
     drafts.extend(jobs);
     needs(&mut drafts);
+    let zones = take_zones(&mut drafts, &mut files.notes);
+    let hosts = ids::hosts(&hosts, &zones);
     files.note_unused();
     add_new(&mut notes, files.notes);
     let written: Vec<&String> =
@@ -177,6 +183,16 @@ fn needs(drafts: &mut [ImportedRole<'_>]) {
     }
 }
 
+/// Moves the zones out of the roles, if all agree on them.
+fn take_zones(drafts: &mut [ImportedRole<'_>], notes: &mut Vec<String>) -> HostZones {
+    let instances: Vec<ZonedInstance<'_>> = drafts.iter().flat_map(ImportedRole::zoned_instances).collect();
+    let zones = agreed_zones(&instances).map_err(|why| notes.push(zones_todo(&why))).unwrap_or_default();
+    for draft in drafts {
+        draft.leave_to_hosts(&zones);
+    }
+    zones
+}
+
 /// Gives an instance the next free port if another one on its host has the same, as services do by themselves.
 fn free_ports(draft: &mut ImportedRole<'_>, taken: &mut BTreeMap<HostName, BTreeSet<i64>>) {
     let ports = draft.module.params.iter().filter(|(_, param)| param.kind == ParamType::Port);
@@ -211,14 +227,14 @@ fn heading(notes: &[String]) -> String {
 
 fn sections(
     legacy: &ConfigFolder,
-    hosts: &BTreeSet<HostName>,
+    hosts: &str,
     versions: &ImportedVersions<'_>,
     drafts: &[ImportedRole<'_>],
     secrets: &str,
 ) -> String {
     let name = Name::new(&legacy.name.to_ascii_lowercase());
     let name = quoted(name.as_ref().map_or("imported", Name::as_str));
-    let (versions, hosts) = (versions.lines(), ids::hosts(hosts));
+    let versions = versions.lines();
     let roles: String = drafts.iter().map(ImportedRole::text).collect();
     format!(
         "\ncluster {name} {{\n{SUPERVISOR}}}\n\n{secrets}\nversions {{\n{versions}}}\n\n\

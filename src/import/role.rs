@@ -1,6 +1,8 @@
 //! A role in the making, and its text. Lines that all its hosts have are written once, the others for their hosts.
 
+use super::carried_zone::CarriedZone;
 use super::written::{comment, quoted, quoted_key};
+use super::zones::{HostZones, ZonedInstance};
 use crate::model::{HostName, Module};
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -22,6 +24,8 @@ pub(super) struct ImportedRole<'m> {
     pub(super) common: RoleBody,
     /// What single hosts have in addition.
     pub(super) own: BTreeMap<HostName, RoleBody>,
+    /// What the file of each host says of its zone.
+    pub(super) zones: BTreeMap<HostName, CarriedZone>,
     /// Comments at the top of its block.
     pub(super) comments: Vec<String>,
     /// Why it is written as a comment.
@@ -31,7 +35,7 @@ pub(super) struct ImportedRole<'m> {
 impl<'m> ImportedRole<'m> {
     pub(super) fn new(module: &'m Module, label: Option<&'m str>, hosts: Vec<HostName>) -> Self {
         let (common, own) = (RoleBody::default(), BTreeMap::new());
-        Self { module, label, hosts, common, own, comments: Vec::new(), refused: Vec::new() }
+        Self { module, label, hosts, common, own, zones: BTreeMap::new(), comments: Vec::new(), refused: Vec::new() }
     }
 
     /// Gives each host its body, and moves what all of them have into the common one.
@@ -46,6 +50,28 @@ impl<'m> ImportedRole<'m> {
             body.free.retain(|key, _| !self.common.free.contains_key(key));
         }
         self.own = bodies;
+    }
+
+    pub(super) fn zoned_instances(&self) -> impl Iterator<Item = ZonedInstance<'_>> {
+        self.hosts.iter().map(|host| ZonedInstance { module: self.module, host, zone: self.zones.get(host) })
+    }
+
+    /// Takes out the settings that say the zones of its hosts.
+    pub(super) fn leave_to_hosts(&mut self, zones: &HostZones) {
+        for (host, carried) in self.zones.iter().filter(|(host, _)| zones.contains_key(*host)) {
+            for body in self.own.get_mut(host).into_iter().chain([&mut self.common]) {
+                carried.remove_from(&mut body.lines, &mut body.free);
+            }
+            self.common.lines.extend(carried.lines.clone());
+        }
+        // Without the zone, the other entries of its parameter may be the same on all hosts.
+        let Some((param, _)) = self.zones.values().find_map(|carried| carried.entry.as_ref()) else { return };
+        let mut lines = self.own.values().map(|body| body.lines.get(param));
+        let Some(line) = lines.next().flatten().filter(|first| lines.all(|line| line == Some(*first))).cloned() else {
+            return;
+        };
+        self.own.values_mut().for_each(|body| _ = body.lines.remove(param));
+        self.common.lines.insert(param.clone(), line);
     }
 
     /// All lines and values, of all hosts.

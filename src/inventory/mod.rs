@@ -25,6 +25,7 @@ mod stat;
 mod strangers;
 mod template_keys;
 mod traces;
+mod zone_loss;
 
 pub use answer::{ANSWER_LIMIT, BadAnswer};
 pub use disks::{DataCopy, DiskFacts};
@@ -47,6 +48,7 @@ pub use same_settings::{Difference, difference, reads_the_same};
 pub use snapshot::{BadSnapshot, Snapshot};
 pub use strangers::Adoption;
 pub use traces::{DestroyRecord, Traces};
+pub use zone_loss::{ZoneLoss, lasting_rules, zone_losses};
 
 use crate::desired::DescriptionRecord;
 use crate::model::{Digest, HostName, InstanceId, Module, ModuleName, Name, ServiceName, SupervisorKind, Version};

@@ -31,6 +31,7 @@ mod tcp;
 mod tests;
 mod tls;
 mod tunnels;
+mod zone_losses;
 
 pub use collect::{LOOK_WITHIN, observe_services};
 pub use dial::{Dial, DialError, ExecAnswer, ExecLimits};
@@ -38,3 +39,4 @@ pub use given::{GivenAnswers, ProbeRecord, is_named};
 pub use services::Prober;
 pub use stop_rules::{check_phase_rules, check_stop_rules, running_with_stop_rules};
 pub use tunnels::Tunnels;
+pub use zone_losses::judge_zone_losses;

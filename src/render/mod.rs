@@ -44,6 +44,7 @@ mod text;
 mod text_writer;
 mod waves;
 mod words;
+mod zones;
 
 pub use compare::{Changed, Comparison, FileDifference, HostDifference, ValueChange, compare};
 pub use duration::{takes, takes_text};
@@ -62,3 +63,4 @@ pub use status::{InstanceStatus, ServiceStatus, Status, status};
 pub use text::text;
 pub use text_writer::{DiffStyle, TextOptions};
 pub use words::{bytes, count, duration};
+pub use zones::{ZoneFinding, ZoneStatus};

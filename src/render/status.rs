@@ -4,10 +4,13 @@ use super::change_line::override_line;
 use super::jobs::{JobList, JobStatus};
 use super::style::{Style, Tone};
 use super::words;
+use super::zones::{ZoneStatus, zones};
 use crate::desired::{DesiredService, IncompleteSoftware, Instance, Platform};
 use crate::diff::{self, Override};
-use crate::inventory::{HoldKind, InstanceObservation, Inventory, Observation, ProcessObservation, printable};
-use crate::model::InstanceId;
+use crate::inventory::{
+    HoldKind, InstanceObservation, Inventory, Observation, ProcessObservation, ZoneLoss, printable,
+};
+use crate::model::{InstanceId, ZoneName};
 use serde::Serialize;
 use std::fmt::Write as _;
 use std::time::Duration;
@@ -33,6 +36,9 @@ pub struct Status {
     /// Software that is not its vendor's whole release. It does not count for health.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub incomplete_software: Vec<IncompleteSoftware>,
+    /// What the loss of each zone would mean. It does not count for health.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub zones: Vec<ZoneStatus>,
 }
 
 /// The state of a service.
@@ -71,6 +77,9 @@ pub struct InstanceStatus {
     /// `ADDRESS:PORT` of its first port.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub address: Option<String>,
+    /// The zone of its host.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub zone: Option<ZoneName>,
     /// Why it does not serve, or is held.
     pub note: String,
 }
@@ -84,7 +93,7 @@ pub fn status(platform: &Platform, inventory: &Inventory) -> Status {
     let healthy = unobserved == 0 && services.iter().all(|service| service.healthy);
     let incomplete_software = platform.incomplete_software().into_iter().cloned().collect();
     let cluster = platform.cluster.to_string();
-    Status { cluster, healthy, unobserved, services, bad_jobs: Vec::new(), incomplete_software }
+    Status { cluster, healthy, unobserved, services, bad_jobs: Vec::new(), incomplete_software, zones: Vec::new() }
 }
 
 fn service_status(platform: &Platform, service: &DesiredService, inventory: &Inventory) -> ServiceStatus {
@@ -118,6 +127,7 @@ fn instance_status(platform: &Platform, declared: &Instance, inventory: &Invento
         generation: None,
         uptime: None,
         address: address(platform, declared),
+        zone: platform.hosts.get(&id.host).and_then(|host| host.zone.clone()),
         note: String::new(),
     };
     let host = match inventory.hosts.get(&id.host) {
@@ -194,6 +204,11 @@ impl Status {
         self
     }
 
+    /// Adds the zones.
+    pub fn with_zones(self, platform: &Platform, losses: &[ZoneLoss]) -> Self {
+        Self { zones: zones(platform, losses), ..self }
+    }
+
     /// The state as indented JSON with a final line end.
     pub fn json(&self) -> String {
         let mut text = serde_json::to_string_pretty(self).unwrap_or_default();
@@ -230,6 +245,10 @@ impl Status {
             for instance in &service.instances {
                 text.push_str(&row(instance, &widths, style));
             }
+            text.push('\n');
+        }
+        if !self.zones.is_empty() {
+            text.extend(self.zones.iter().map(|zone| zone.text(style)));
             text.push('\n');
         }
         for job in &self.bad_jobs {

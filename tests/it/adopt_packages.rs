@@ -172,8 +172,25 @@ fn the_command_line_and_variables_overrule_the_file() {
         "num.io.threads 4",
         "data \"/d1\" \"/d2\"",
         "broker.rack \"r7\"",
+        "node1 is in a for opensearch, and in r7 for kafka",
     ];
     has(&valid(vec![vec![node("a"), broker], vec![node("b")]]), &present, &["hunter2", "${"]);
+}
+
+#[test]
+fn racks_become_the_zones_of_hosts_and_a_range_over_several_is_split() {
+    let host = |id: u32, zone: &str| {
+        let node = search_node(&format!("node.attr.zone: {zone}\n"), "", "");
+        vec![node, broker(id, "kafka_2.13-3.9.2", &format!("broker.rack={zone}\n"), "", "")]
+    };
+    let split = r#"hosts { "node1" address="10.0.0.1" zone="a" "node2" address="10.0.0.2" zone="B" "node3" address="10.0.0.3" "#;
+    has(
+        &valid(vec![host(1, "a"), host(2, "B")]),
+        &[split, "awareness \"manual\""],
+        &["broker.rack", "attr", "TODO the hosts"],
+    );
+    let whole = r#""node[1-4]" address="10.0.0.[1-4]" zone="a" }"#;
+    has(&valid((1..=4).map(|id| host(id, "a")).collect()), &[whole], &["broker.rack"]);
 }
 
 #[test]

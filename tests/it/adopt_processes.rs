@@ -106,7 +106,7 @@ fn stand_ins_of_opensearch_and_dashboards_are_found_with_their_files() {
         "plugin \"opensearch-security\" \"2.19.4.0\"",
         "jvm-options \"-XX:MaxDirectMemorySize=1000\"",
         "-Dplace=K\u{f6}ln Ost is left out: the start script would split it",
-        "attr \"zone\"=\"a\"",
+        " zone=\"a\"",
         "will not find them: synonyms.txt",
         "opensearch-dashboards \"2.19.4\"",
         "adopt data=\"/share/opensearch-dashboards/data\"",

@@ -5,6 +5,7 @@ mod behaviour;
 mod field;
 mod secrets;
 mod written;
+mod zones;
 
 use crate::bad::Texts;
 use crate::cli::{folder, run};

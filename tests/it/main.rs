@@ -94,3 +94,4 @@ mod unhealthy;
 mod usage;
 mod vendor_sites;
 mod waves;
+mod zones;

@@ -91,3 +91,4 @@ mod valkey;
 mod versions;
 mod waves;
 mod web;
+mod zones;

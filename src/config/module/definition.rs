@@ -32,7 +32,7 @@ use super::scope::Scope;
 use super::settings::{ServiceSetting, Settled, service_settings};
 use super::texts::{Expr, Template};
 use super::upgrade::Upgrade;
-use crate::config::read::{Part, arg, child, flag, later, node, of, prop, text, word_list};
+use crate::config::read::{Part, arg, child, flag, later, node, of, parts, prop, text, word_list};
 use crate::diag::{Code, Diag, Spanned};
 use crate::primitives::{ModuleName, Name, Value};
 use indexmap::IndexMap;
@@ -159,6 +159,12 @@ node! {
         "status" {
             /// A line.
             status: Vec<StatusLine> = child("line", StatusLine::parts()).many(),
+            /// What mends data that would not survive the loss of a zone, by the rules of `safe-to-stop`.
+            zone_help: Option<Template> = child("zone-help", parts! {
+                /// The advice, with its command.
+                help = arg("TEMPLATE", template(&[])).needed(),
+                => help
+            }).optional(),
         }
         /// The service never has more than one running instance.
         "singleton" {

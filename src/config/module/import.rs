@@ -39,6 +39,8 @@ node! {
         effective: Vec<EffectiveSetting> = child("effective", EffectiveSetting::parts()).many(),
         /// Settings that differ between hosts. If hosts share a file, only the host that it was written for gets them.
         per_host: Vec<HostSettings> = child("per-host", HostSettings::parts()).many(),
+        /// The setting that becomes the `zone` of the host.
+        zone: Option<ZoneSetting> = child("zone", ZoneSetting::parts()).optional(),
         /// Settings with the name or the id of the host that a file was written for. The first one that fits is used.
         identity: Vec<String> = child("identity", setting_patterns()).many().flatten(),
         /// Settings with secret values. `*password*`, `*token*`, logins and keys are found without it.
@@ -88,6 +90,17 @@ node! {
         value: Expr = prop("value", only_expr(names::DERIVED)).needed(),
         /// What to do if it changes.
         help: Option<String> = prop("help", text()).optional("none"),
+    }
+}
+
+node! {
+    /// The setting that the module writes from the zone of a host.
+    #[derive(Debug, Clone)]
+    pub struct ZoneSetting in Scope {
+        /// Its key, over the names of `derive`; `none` for an instance that ignores the zone.
+        key: Expr = prop("key", only_expr(names::DERIVED)).needed(),
+        /// A line with which the role keeps its other settings when its hosts have zones.
+        lines: Vec<DerivedText> = child("line", DerivedText::parts()).many(),
     }
 }
 

@@ -118,6 +118,7 @@ pub(crate) fn module(module: &str) -> Module {
         settled: vec![],
         overrides: crate::model::Overrides::default(),
         status: vec![],
+        zone_help: None,
         singleton: None,
         consequences: Vec::new(),
         release: ReleaseNotes::default(),

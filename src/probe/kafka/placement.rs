@@ -18,6 +18,9 @@ pub(super) const MOST_ARRIVING: usize = 50;
 /// How many partitions are compared to choose one that evens out two brokers.
 const COMPARED: usize = 32;
 
+/// How many planned moves are searched for one that can even out two brokers without a further copy.
+const REVISED: usize = 1024;
+
 pub(super) type BrokerId = i32;
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -136,6 +139,9 @@ struct BrokerShare<'a> {
     by_topic: BTreeMap<&'a str, isize>,
     /// The partitions that prefer it as their leader.
     leaders: isize,
+    /// The partitions whose copy the draft has moved to it, and away from it.
+    received: BTreeSet<usize>,
+    given: BTreeSet<usize>,
 }
 
 /// A placement that is being changed. Partitions are known by their index.
@@ -187,6 +193,16 @@ impl<'a> PlacementDraft<'a> {
     fn replace(&mut self, index: usize, from: BrokerId, to: BrokerId) {
         let replicas = self.replicas[index].iter().map(|broker| if *broker == from { to } else { *broker });
         self.place(index, replicas.collect());
+        if let Some(giver) = self.shares.get_mut(&from)
+            && !giver.received.remove(&index)
+        {
+            giver.given.insert(index);
+        }
+        if let Some(taker) = self.shares.get_mut(&to)
+            && !taker.given.remove(&index)
+        {
+            taker.received.insert(index);
+        }
     }
 
     fn load(&self, broker: BrokerId) -> usize {
@@ -278,7 +294,8 @@ impl<'a> PlacementDraft<'a> {
         })
     }
 
-    /// A partition whose copy can go from one taker to another. It prefers one that evens out its topic and the leaders.
+    /// A partition whose copy can go from one taker to another. It prefers one that moves anyway, then one that evens out
+    /// its topic and the leaders.
     fn best_partition(&self, from: BrokerId, to: BrokerId) -> Option<usize> {
         let (giver, taker) = (self.shares.get(&from)?, self.shares.get(&to)?);
         let can_move = |index: &usize| {
@@ -286,6 +303,10 @@ impl<'a> PlacementDraft<'a> {
                 && !self.replicas[*index].contains(&to)
                 && self.rack_mates(*index, to, Some(from)) <= self.rack_mates(*index, from, Some(from))
         };
+        let planned = giver.received.iter().take(REVISED).chain(taker.given.iter().take(REVISED));
+        if let Some(index) = planned.copied().find(|index| self.replicas[*index].contains(&from) && can_move(index)) {
+            return Some(index);
+        }
         let gives_leader = giver.leaders > taker.leaders + 1;
         let movable = giver.partitions.iter().map(|(_, index)| *index).filter(can_move);
         movable.take(COMPARED).min_by_key(|&index| {

@@ -121,7 +121,8 @@ fn each_host_may_have_a_file_of_its_own() {
     let files = [file(1, "a"), file(2, "b"), file(3, "a")];
     let text = import(&[BROKERS], &files.each_ref().map(|(path, text)| (path.as_str(), text.as_str())));
     assert_eq!(values(&text, "broker.rack"), ["a", "b", "a"].map(|rack| Some(rack.to_owned())));
-    has_all(&text, &["on \"kafka-01,kafka-03\" {"]);
+    has_all(&text, &["\"kafka-02\" address=\"kafka-02\" zone=\"b\""]);
+    assert!(!text.contains("broker.rack"), "{text}");
     assert_eq!(todos(&text), Vec::<&str>::new());
 }
 

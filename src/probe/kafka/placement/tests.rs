@@ -183,3 +183,21 @@ fn racks_count_only_if_every_taker_has_one() {
     assert_eq!(targets(&all, &spread(3)), [[1, 3]]);
     assert_eq!(targets(&all, &spread(4)), [[0; 0]; 0]);
 }
+
+#[test]
+fn copies_that_share_a_rack_are_parted_with_one_move_each() {
+    for (brokers, copies) in [(6, 2), (6, 3), (9, 2), (9, 3), (12, 3)] {
+        let racks = (1..=brokers).map(|id| (id, format!("r{}", (id - 1) * 3 / brokers))).collect();
+        let goal = PlacementGoal { balance: true, racks, ..goal(1..=brokers, &[]) };
+        // Each topic goes round the brokers with another stride, so the loads are even at first.
+        let strides = [1, 2, 5, 1, 4].into_iter().filter(|stride| stride * (copies - 1) % brokers != 0);
+        let round = |stride: i32| {
+            (0..brokers).map(move |first| (0..copies).map(|copy| 1 + (first + copy * stride) % brokers).collect())
+        };
+        let mut all = partitions(strides.flat_map(round));
+        let misplaced: usize = all.iter().map(|one| one.replicas.len() - racks_of(&one.replicas, &goal)).sum();
+        assert_eq!(carry_out(&mut all, &goal, 2), misplaced, "{copies} copies on {brokers} brokers");
+        assert!(all.iter().all(|one| racks_of(&one.replicas, &goal) == one.replicas.len()));
+        assert_eq!(fewest_copies(loads(&all, &goal)), 0);
+    }
+}

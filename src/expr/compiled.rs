@@ -58,8 +58,18 @@ impl CompiledTemplate {
         Ok(Self { engine, names: OnceLock::new(), paths: OnceLock::new() })
     }
 
-    pub(super) fn template(&self) -> Result<Template<'_, '_>, Error> {
-        self.engine.get_template(NAME)
+    /// Passes the template to `render`, with this limit of work.
+    pub(super) fn with_fuel<T>(
+        &self,
+        fuel: Option<u64>,
+        render: impl FnOnce(&Template<'_, '_>) -> Result<T, Error>,
+    ) -> Result<T, Error> {
+        if fuel == self.engine.fuel() {
+            return render(&self.engine.get_template(NAME)?);
+        }
+        let mut engine = self.engine.clone();
+        engine.set_fuel(fuel);
+        render(&engine.get_template(NAME)?)
     }
 
     /// The names that it does not define itself, such as `services`.
@@ -73,6 +83,7 @@ impl CompiledTemplate {
     }
 
     fn undeclared(&self, with_attributes: bool) -> BTreeSet<String> {
-        self.template().iter().flat_map(|template| template.undeclared_variables(with_attributes)).collect()
+        let template = self.engine.get_template(NAME);
+        template.iter().flat_map(|template| template.undeclared_variables(with_attributes)).collect()
     }
 }

@@ -6,6 +6,7 @@
 use super::ExprError;
 use super::compiled::CompiledTemplate;
 use super::few_names::few_names;
+use super::table::Table;
 use minijinja::value::{Object, ValueKind};
 use minijinja::{Environment, Error, ErrorKind, State, Value};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -33,6 +34,18 @@ struct RowExpression {
 
 impl Object for RowExpression {}
 
+impl RowExpression {
+    fn of(argument: &Value) -> Result<&Self, Error> {
+        let expression = argument.downcast_object_ref();
+        expression.ok_or_else(|| failed("`where` and `each` take the name of a `let` with one parameter"))
+    }
+
+    /// All that its value for a row depends on.
+    fn parts(&self) -> [Value; 3] {
+        [self.parameter.as_str().into(), self.text.as_str().into(), self.names.clone()]
+    }
+}
+
 /// Compiles a template with the engine that has these filters.
 type Compile = fn(&str) -> Result<Arc<CompiledTemplate>, ExprError>;
 
@@ -42,21 +55,28 @@ pub(super) fn add_to(engine: &mut Environment<'_>, compile: Compile) {
         Value::from_object(RowExpression { parameter, text, names })
     });
     engine.add_filter("each", move |state: &State, rows: &Value, expression: &Value| {
-        Ok::<_, Error>(
-            evaluate(state, compile, rows, expression)?.into_iter().map(|(_, result)| result).collect::<Value>(),
-        )
+        let expression = RowExpression::of(expression)?;
+        Table::filtered(rows, "each", &expression.parts(), || {
+            Ok(evaluate(state, compile, rows, expression)?.into_iter().map(|(_, result)| result).collect())
+        })
     });
     engine.add_filter("where", move |state: &State, rows: &Value, expression: &Value| {
-        let matching = evaluate(state, compile, rows, expression)?.into_iter().filter(|(_, result)| result.is_true());
-        Ok::<_, Error>(matching.map(|(row, _)| row).collect::<Value>())
+        let expression = RowExpression::of(expression)?;
+        Table::filtered(rows, "where", &expression.parts(), || {
+            let results = evaluate(state, compile, rows, expression)?;
+            Ok(results.into_iter().filter(|(_, result)| result.is_true()).map(|(row, _)| row).collect())
+        })
     });
 }
 
 /// Each row with the value of the expression for it.
-fn evaluate(state: &State, compile: Compile, rows: &Value, expression: &Value) -> Result<Vec<(Value, Value)>, Error> {
-    let Some(RowExpression { parameter, text, names }) = expression.downcast_object_ref() else {
-        return Err(failed("`where` and `each` take the name of a `let` with one parameter"));
-    };
+fn evaluate(
+    state: &State,
+    compile: Compile,
+    rows: &Value,
+    expression: &RowExpression,
+) -> Result<Vec<(Value, Value)>, Error> {
+    let RowExpression { parameter, text, names } = expression;
     // Missing data must not look like a list without offenders.
     if !matches!(rows.kind(), ValueKind::Seq | ValueKind::Iterable) {
         return Err(failed("`where` and `each` need a list"));
@@ -85,9 +105,10 @@ fn evaluate(state: &State, compile: Compile, rows: &Value, expression: &Value) -
     let context = minijinja::value::merge_maps([names.clone(), own]);
     // A place in this loop is no place in the module's text, so the error is made anew.
     let without_place = |error: Error| Error::new(error.kind(), error.detail().unwrap_or("it fails").to_owned());
-    let template = compiled.template().map_err(without_place)?;
-    let rendered = template.render_captured(context).map_err(without_place)?;
-    state.consume_fuel(rendered.state().fuel_levels().map_or(0, |(used, _)| used))?;
+    let used = compiled.with_fuel(state.env().fuel(), |template| {
+        Ok(template.render_captured(context)?.state().fuel_levels().map_or(0, |(used, _)| used))
+    });
+    state.consume_fuel(used.map_err(without_place)?)?;
     Ok(std::mem::take(&mut *results.lock().unwrap_or_else(PoisonError::into_inner)))
 }
 

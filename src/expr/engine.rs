@@ -1,9 +1,9 @@
 //! The engine with its limits.
 
-use super::bounded::{BoundedText, to_json};
+use super::bounded::{BoundedText, MAX_OUTPUT, to_json};
 use super::compiled::{ByText, CompiledTemplate};
 use super::few_names::few_names;
-use super::{ExprError, ExprErrorKind, each_row, functions, rows, scan};
+use super::{ExprError, ExprErrorKind, each_row, functions, rows, scan, table_filters};
 use minijinja::syntax::SyntaxConfig;
 use minijinja::value::{Enumerator, Object, ObjectRepr, Serde};
 use minijinja::{AutoEscape, Environment, Expression, UndefinedBehavior, Value};
@@ -12,8 +12,13 @@ use std::fmt;
 use std::sync::{Arc, LazyLock};
 
 /// Limit of work for one template or expression. One unit is about one instruction or 64 bytes of data. So the limit is
-/// well under a second, and enough for an answer with tens of thousands of rows.
+/// well under a second.
 const FUEL: u64 = 2_000_000;
+
+/// With a large answer the limits follow its size: the work, and the bytes of an expression's value, for each value in
+/// it. That is enough to read it a dozen times, and not to compare each row with each other one.
+const FUEL_PER_VALUE: u64 = 20;
+const OUTPUT_PER_VALUE: usize = 32;
 
 static ENGINE: LazyLock<Environment<'static>> = LazyLock::new(|| {
     let mut engine = Environment::new();
@@ -27,6 +32,7 @@ static ENGINE: LazyLock<Environment<'static>> = LazyLock::new(|| {
     engine.set_formatter(|out, state, value| Ok(out.write_str(&functions::output(state, value)?)?));
     functions::add_to(&mut engine);
     rows::add_to(&mut engine);
+    table_filters::add_to(&mut engine);
     each_row::add_to(&mut engine, template);
     engine
 });
@@ -84,35 +90,57 @@ impl SharedValue {
 
 /// The names in templates and expressions, with their values. Cheap to clone and to extend: values are shared.
 #[derive(Clone)]
-pub struct Context(pub(super) Value);
+pub struct Context {
+    names: Value,
+    /// The number of values in the answers among them.
+    answer_size: usize,
+}
 
 impl Context {
     /// A context from data.
     pub fn new(data: &serde_json::Value) -> Self {
-        Self(Value::from(Serde(data)))
+        Self { names: Value::from(Serde(data)), answer_size: 0 }
     }
 
     /// A context of a few shared values.
     pub fn of(names: impl IntoIterator<Item = (String, SharedValue)>) -> Self {
-        Self(few_names(names.into_iter().map(|(name, value)| (name, value.0))))
+        Self { names: few_names(names.into_iter().map(|(name, value)| (name, value.0))), answer_size: 0 }
     }
 
     /// This context with the names of another one, which win over its own.
     #[must_use]
     pub fn and(&self, other: &Self) -> Self {
-        Self(minijinja::value::merge_maps([self.0.clone(), other.0.clone()]))
+        Self { answer_size: self.answer_size + other.answer_size, ..self.under(other.names.clone()) }
     }
 
     /// This context with further names, which win over its own.
     #[must_use]
     pub fn with(&self, names: &serde_json::Value) -> Self {
-        Self(minijinja::value::merge_maps([self.0.clone(), Value::from(Serde(names))]))
+        self.under(Value::from(Serde(names)))
+    }
+
+    /// The same for the names of an answer that has `size` values. The limits of work and of values grow with it.
+    #[must_use]
+    pub fn with_answer(&self, names: impl IntoIterator<Item = (String, SharedValue)>, size: usize) -> Self {
+        self.and(&Self { answer_size: size, ..Self::of(names) })
+    }
+
+    pub(super) fn under(&self, names: Value) -> Self {
+        Self { names: minijinja::value::merge_maps([self.names.clone(), names]), answer_size: self.answer_size }
     }
 
     /// The value of a name; `None` if there is no such name.
     pub fn get(&self, name: &str) -> Option<serde_json::Value> {
-        let value = self.0.get_attr(name).ok().filter(|value| !value.is_undefined())?;
-        serde_json::to_value(value).ok()
+        serde_json::to_value(self.shared(name)?.0).ok()
+    }
+
+    /// The same without a copy.
+    pub fn shared(&self, name: &str) -> Option<SharedValue> {
+        self.names.get_attr(name).ok().filter(|value| !value.is_undefined()).map(SharedValue)
+    }
+
+    fn fuel(&self) -> u64 {
+        FUEL.max(FUEL_PER_VALUE.saturating_mul(self.answer_size as u64))
     }
 
     /// Renders a template, see [`super::render`].
@@ -123,10 +151,11 @@ impl Context {
         if !scan::has_tags(text) {
             return scan::template(text).map(|()| text.to_owned());
         }
-        let mut output = BoundedText::default();
-        let compiled = template(text)?;
-        let template = compiled.template().map_err(|error| ExprError::from_engine(&error))?;
-        template.render_captured_to(self.0.clone(), &mut output).map_err(|error| output.explain(&error))?;
+        let mut output = BoundedText::new(MAX_OUTPUT);
+        let rendered = template(text)?.with_fuel(Some(self.fuel()), |template| {
+            template.render_captured_to(self.names.clone(), &mut output).map(drop)
+        });
+        rendered.map_err(|error| output.explain(&error))?;
         String::from_utf8(output.bytes).map_err(|_| ExprError::failed("the result is not UTF-8"))
     }
 
@@ -137,7 +166,8 @@ impl Context {
     pub fn eval(&self, text: &str) -> Result<serde_json::Value, ExprError> {
         let value = self.value_of(text)?;
         // `to_json` limits the size: a short expression can describe a list without a practical end.
-        serde_json::from_slice(&to_json(&value)?)
+        let limit = MAX_OUTPUT.max(OUTPUT_PER_VALUE.saturating_mul(self.answer_size));
+        serde_json::from_slice(&to_json(&value, limit)?)
             .map_err(|error| ExprError::failed(&format!("the result is not data: {error}")))
     }
 
@@ -150,7 +180,16 @@ impl Context {
     }
 
     fn value_of(&self, text: &str) -> Result<Value, ExprError> {
-        let value = expression(text)?.eval(self.0.clone()).map_err(|error| ExprError::from_engine(&error))?;
+        let compiled = expression(text)?;
+        let value = if self.fuel() == FUEL {
+            compiled.eval(self.names.clone())
+        } else {
+            // An expression has the limit of the engine that compiled it.
+            let mut engine = ENGINE.clone();
+            engine.set_fuel(Some(self.fuel()));
+            engine.compile_expression_owned(text.to_owned()).and_then(|compiled| compiled.eval(self.names.clone()))
+        };
+        let value = value.map_err(|error| ExprError::from_engine(&error))?;
         if value.is_undefined() {
             let message = format!("`{}` is undefined", text.trim());
             return Err(ExprError { kind: ExprErrorKind::Undefined, message, line: Some(1), range: None });
@@ -201,7 +240,7 @@ impl Object for LazyEntry {
 impl fmt::Debug for Context {
     /// Only the names: the values may be the whole platform.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let names = self.0.try_iter().into_iter().flatten();
+        let names = self.names.try_iter().into_iter().flatten();
         f.debug_list().entries(names.map(|name| name.to_string())).finish()
     }
 }

@@ -83,6 +83,14 @@ pub(super) fn field(row: &Value, key: &str) -> Result<Value, Error> {
     Ok(value)
 }
 
+/// The items of a list. Anything but a list is an error: missing data must not look like an empty list.
+pub(super) fn items_of(list: &Value) -> Result<impl Iterator<Item = Value> + use<>, Error> {
+    if !matches!(list.kind(), ValueKind::Seq | ValueKind::Iterable) {
+        return Err(Error::new(ErrorKind::InvalidOperation, "expected a list"));
+    }
+    list.try_iter()
+}
+
 fn whole(value: &Value, unit: i64, name: &str) -> Result<i64, Error> {
     let number = value.as_i64().filter(|number| value.is_integer() && *number >= 0);
     let number = number.ok_or_else(|| failed(format!("{value} is not a number of {name}")))?;
@@ -133,7 +141,7 @@ fn string(value: &Value) -> Result<String, Error> {
 }
 
 fn json(value: &Value) -> Result<String, Error> {
-    let json = bounded::to_json(value).map_err(|error| failed(error.message))?;
+    let json = bounded::to_json(value, bounded::MAX_OUTPUT).map_err(|error| failed(error.message))?;
     String::from_utf8(json).map_err(|_| failed("the JSON is not UTF-8".to_owned()))
 }
 

@@ -6,6 +6,7 @@
 
 mod bounded;
 mod compiled;
+mod data;
 mod each_row;
 mod engine;
 mod error;
@@ -13,14 +14,20 @@ mod few_names;
 mod functions;
 mod named;
 mod pieces;
+mod row_index;
 mod rows;
 mod scan;
+mod table;
+mod table_filters;
+#[cfg(test)]
+mod table_tests;
 #[cfg(test)]
 mod tests;
 mod unknown;
 mod watch;
 
 pub use bounded::MAX_OUTPUT;
+pub use data::RowShape;
 pub use engine::{Context, SharedValue};
 pub use error::{ExprError, ExprErrorKind};
 pub use functions::url_host;

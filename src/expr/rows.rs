@@ -1,8 +1,10 @@
 //! Functions for rows: those of an answer, which say what instance has which data, and instances themselves.
 
-use super::functions::{field, text, url_host};
+use super::functions::{field, items_of, text, url_host};
+use super::row_index::{RowGroups, RowIndex, RowKeys, places_of_copy};
+use super::table::Table;
 use minijinja::value::ValueKind;
-use minijinja::{Environment, Error, ErrorKind, State, Value};
+use minijinja::{Environment, Error, State, Value};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Registers them.
@@ -22,14 +24,16 @@ const LISTED: usize = 5;
 
 /// The items of several lists as one list.
 fn flatten(state: &State, lists: &Value) -> Result<Value, Error> {
-    let mut items = Vec::new();
-    for list in items_of(lists)? {
-        for item in items_of(&list)? {
-            state.consume_fuel(1)?;
-            items.push(item);
+    Table::filtered(lists, "flatten", &[], || {
+        let mut items = Vec::new();
+        for list in items_of(lists)? {
+            for item in items_of(&list)? {
+                state.consume_fuel(1)?;
+                items.push(item);
+            }
         }
-    }
-    Ok(Value::from(items))
+        Ok(Value::from(items))
+    })
 }
 
 /// A list for a message: `a, b, c, d, e and 3 more`.
@@ -45,14 +49,6 @@ fn listed(state: &State, list: &Value) -> Result<String, Error> {
     }
     let named = named.join(", ");
     Ok(if more == 0 { named } else { format!("{named} and {more} more") })
-}
-
-/// The items of a list. Anything but a list is an error: missing data must not look like an empty list.
-fn items_of(list: &Value) -> Result<impl Iterator<Item = Value> + use<>, Error> {
-    if !matches!(list.kind(), ValueKind::Seq | ValueKind::Iterable) {
-        return Err(Error::new(ErrorKind::InvalidOperation, "expected a list"));
-    }
-    list.try_iter()
 }
 
 /// Instances as clients name them: `HOST:PORT,HOST:PORT`. `port` is the parameter with the port. `address` is used in place
@@ -77,20 +73,9 @@ fn none_of(list: &Value) -> Result<bool, Error> {
 
 /// The rows at `name`: their field `place` is that name, has it as its first word, or is a list with it.
 fn rows_at(state: &State, rows: &Value, place: &str, name: &Value) -> Result<Value, Error> {
-    let mut found = Vec::new();
-    for row in rows.try_iter()? {
-        state.consume_fuel(1)?;
-        let at = field(&row, place)?;
-        let here = match at.kind() {
-            ValueKind::Seq | ValueKind::Iterable => at.try_iter()?.any(|one| one == *name),
-            ValueKind::String => at.as_str().and_then(|text| text.split(' ').next()) == name.as_str(),
-            _ => at == *name,
-        };
-        if here {
-            found.push(row);
-        }
-    }
-    Ok(Value::from(found))
+    let table = Table::of(state, rows)?;
+    let numbers = RowIndex::of(state, &table, place, RowKeys::Places)?.numbers(state, [name])?;
+    Ok(numbers.into_iter().map(|number| table.rows[number].clone()).collect())
 }
 
 /// One name, or a list of them.
@@ -99,43 +84,49 @@ fn names_in(names: &Value) -> Result<BTreeSet<Value>, Error> {
 }
 
 /// The rows at one of `names` without a copy elsewhere: no row at another place has the same keys. Rows without a place do
-/// not count.
+/// not count. A copy that moves has the place `FROM -> … TO`, and is at both.
 fn only_copies(state: &State, rows: &Value, keys: &Value, place: &str, names: &Value) -> Result<Value, Error> {
     let keys: Vec<Value> = keys.try_iter()?.collect();
     let keys: Vec<&str> = keys.iter().filter_map(Value::as_str).collect();
-    let names = names_in(names)?;
-    let mut elsewhere = BTreeSet::new();
-    let mut here = Vec::new();
-    for row in rows.try_iter()? {
-        state.consume_fuel(1 + keys.len() as u64)?;
-        let id = keys.iter().map(|key| field(&row, key)).collect::<Result<Vec<_>, _>>()?;
-        let at = field(&row, place)?;
-        if names.contains(&at) {
-            here.push((id, row));
-        } else if at.as_str().is_some_and(|at| !at.is_empty()) {
-            elsewhere.insert(id);
+    let (names, table) = (names_in(names)?, Table::of(state, rows)?);
+    let groups = RowGroups::of(state, &table, &keys)?;
+    let has_copy_elsewhere = |number: usize| {
+        for copy in groups.with(number) {
+            state.consume_fuel(1)?;
+            let at = field(&table.rows[*copy], place)?;
+            let is_here = places_of_copy(&at).any(|one| names.contains(&one));
+            if !is_here && at.as_str().is_some_and(|at| !at.is_empty()) {
+                return Ok(true);
+            }
+        }
+        Ok::<_, Error>(false)
+    };
+    let mut found = Vec::new();
+    for number in RowIndex::of(state, &table, place, RowKeys::Copies)?.numbers(state, &names)? {
+        if !has_copy_elsewhere(number)? {
+            found.push(table.rows[number].clone());
         }
     }
-    Ok(here.into_iter().filter(|(id, _)| !elsewhere.contains(id)).map(|(_, row)| row).collect())
+    Ok(Value::from(found))
 }
 
 /// The rows that lose too much with `names`: all of their list `place`, or more of it than their field `spare` allows.
 fn rows_losing(state: &State, rows: &Value, place: &str, names: &Value, spare: Option<&str>) -> Result<Value, Error> {
-    let names = names_in(names)?;
+    items_of(rows).map(drop)?;
+    let (names, table) = (names_in(names)?, Table::of(state, rows)?);
     let mut found = Vec::new();
-    for row in items_of(rows)? {
-        state.consume_fuel(1)?;
+    for number in RowIndex::of(state, &table, place, RowKeys::Items)?.numbers(state, &names)? {
+        let row = &table.rows[number];
         let (mut lost, mut kept) = (0_i64, 0_i64);
-        for one in items_of(&field(&row, place)?)? {
+        for one in items_of(&field(row, place)?)? {
             *(if names.contains(&one) { &mut lost } else { &mut kept }) += 1;
         }
         let loses_too_much = match spare {
-            _ if lost == 0 => false,
-            Some(spare) => lost > i64::try_from(field(&row, spare)?)?,
+            Some(spare) => lost > i64::try_from(field(row, spare)?)?,
             None => kept == 0,
         };
         if loses_too_much {
-            found.push(row);
+            found.push(row.clone());
         }
     }
     Ok(Value::from(found))

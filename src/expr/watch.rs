@@ -42,14 +42,13 @@ impl Watched {
         let watch = |(number, (name, value)): (usize, &(String, Value))| {
             (name.clone(), Value::from_object(WatchedName { number, value: value.clone(), log: Arc::clone(&self.log) }))
         };
-        Context(minijinja::value::merge_maps([context.0.clone(), few_names(self.names.iter().enumerate().map(watch))]))
+        context.under(few_names(self.names.iter().enumerate().map(watch)))
     }
 
     /// A context with these names in it, not watched.
     #[must_use]
     pub fn plain(&self, context: &Context) -> Context {
-        let names = few_names(self.names.iter().cloned());
-        Context(minijinja::value::merge_maps([context.0.clone(), names]))
+        context.under(few_names(self.names.iter().cloned()))
     }
 
     /// The current end of the log.

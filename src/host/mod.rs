@@ -303,7 +303,8 @@ impl Question {
 pub trait Services: Send + Sync {
     /// Answers a question once. Without an answer of the service, the verdict does not hold and says why.
     async fn ask(&self, question: &Question) -> Verdict;
-    /// The same services for one look at them, where questions share answers. `None`: they share nothing.
+    /// The same services for one look at them. It keeps its answers for all its questions, so a check that is repeated needs
+    /// a new one. `None`: they share nothing.
     fn for_one_look(&self) -> Option<Arc<dyn Services>> {
         None
     }

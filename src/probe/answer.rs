@@ -1,13 +1,24 @@
 //! The answer of a service, as data for expressions and as a few words for messages.
 
 use super::dial::DialError;
+use crate::expr::SharedValue;
 use crate::inventory::printable;
 use crate::model::Parse;
 use serde_json::{Map, Value, json};
+use std::borrow::Cow;
 use std::error::Error;
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
+
+/// Largest answer over HTTP or the Kafka protocol. A table of 200,000 shards has 28 MiB.
+pub(super) const MAX_BYTES: usize = 64 << 20;
+
+/// Most values in an answer; they decide how much memory it takes. That table has 1.4 million.
+pub(super) const MAX_VALUES: usize = 4_000_000;
+
+/// Most partitions in an answer of the Kafka protocol.
+pub(super) const MAX_PARTITIONS: usize = 500_000;
 
 /// Longest excerpt of an answer in a message, in characters.
 const EXCERPT: usize = 240;
@@ -18,42 +29,53 @@ const EXPLAINED: usize = 400;
 /// Most of `text` that is kept beside a JSON `body`, in bytes: expressions then use the body.
 const TEXT_BESIDE_BODY: usize = 64 << 10;
 
-/// One answer.
-#[derive(Debug, Clone, Default, PartialEq)]
+/// One answer. Its clones share what may be large.
+#[derive(Debug, Clone, Default)]
 pub(super) struct Answer {
     /// HTTP status or exit code.
     pub(super) status: Option<i64>,
     /// HTTP headers, names in lower case.
     pub(super) headers: Option<Map<String, Value>>,
     /// The text.
-    pub(super) text: String,
+    pub(super) text: Arc<str>,
     /// The JSON in it.
-    pub(super) body: Option<Value>,
+    pub(super) body: Option<SharedValue>,
     /// The JSON of the request that followed.
-    pub(super) also: Option<Value>,
+    pub(super) also: Option<SharedValue>,
     /// The pairs in it.
-    pub(super) kv: Option<Map<String, Value>>,
+    pub(super) kv: Option<SharedValue>,
     /// Standard error of a program, for messages.
     pub(super) stderr: String,
+    /// About how many values it has.
+    pub(super) size: usize,
 }
 
 impl Answer {
+    /// An answer that is only this small `body`.
+    pub(super) fn of_body(body: &Value) -> Self {
+        Self { body: Some(SharedValue::new(body)), ..Self::default() }
+    }
+
     /// Reads the text of an answer as the probe declares. `may_be_json`: with `Parse::Auto`, JSON is tried.
     pub(super) fn read(self, bytes: &[u8], parse: Parse, may_be_json: bool) -> Self {
         let body = match parse {
-            Parse::Json => serde_json::from_slice(bytes).ok(),
-            Parse::Auto if may_be_json => serde_json::from_slice(bytes).ok(),
+            Parse::Json => SharedValue::from_json(bytes),
+            Parse::Auto if may_be_json => SharedValue::from_json(bytes),
             _ => None,
         };
         let kept = if body.is_some() { &bytes[..bytes.len().min(TEXT_BESIDE_BODY)] } else { bytes };
-        let text = String::from_utf8_lossy(kept).into_owned();
-        let kv = (parse == Parse::KeyValue).then(|| pairs(&text));
-        Self { text, body, kv, ..self }
+        let text: Arc<str> = String::from_utf8_lossy(kept).into();
+        let kv = (parse == Parse::KeyValue).then(|| SharedValue::new(&pairs(&text).into()));
+        Self { text, body, kv, size: count_values(bytes), ..self }
     }
 
     /// This answer with that of the request that followed it. If the second one is no success, only it counts.
     pub(super) fn followed_by(self, second: Self) -> Self {
-        if second.is_plain_success() { Self { also: second.body, ..self } } else { second }
+        if second.is_plain_success() {
+            Self { also: second.body, size: self.size + second.size, ..self }
+        } else {
+            second
+        }
     }
 
     /// Whether the service reports that it can't serve now: a server error, or 429 of one that is overloaded.
@@ -71,18 +93,16 @@ impl Answer {
     }
 
     /// The names that expressions see; only those that this answer has.
-    pub(super) fn names(&self) -> Map<String, Value> {
-        let mut names = Map::new();
+    pub(super) fn names(&self) -> impl Iterator<Item = (String, SharedValue)> + use<> {
         let parts = [
-            ("status", self.status.map(Value::from)),
-            ("headers", self.headers.clone().map(Value::Object)),
+            ("status", self.status.map(SharedValue::from)),
+            ("headers", self.headers.clone().map(|headers| SharedValue::new(&headers.into()))),
             ("body", self.body.clone()),
             ("also", self.also.clone()),
-            ("kv", self.kv.clone().map(Value::Object)),
+            ("kv", self.kv.clone()),
+            ("text", Some(Arc::clone(&self.text).into())),
         ];
-        names.extend(parts.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?))));
-        names.insert("text".to_owned(), self.text.clone().into());
-        names
+        parts.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?)))
     }
 
     /// The status with a space before it, or nothing: ` 200`.
@@ -93,29 +113,36 @@ impl Answer {
     /// A short excerpt that is safe for a terminal: `200 {"status":"yellow"…`.
     pub(super) fn excerpt(&self) -> String {
         let status = self.status.map(|status| format!("{status} ")).unwrap_or_default();
-        let text = if self.text.is_empty() { &self.stderr } else { &self.text };
-        let content = match (text.trim(), &self.body) {
-            ("", Some(body)) => body.to_string(),
-            ("", None) => "nothing".to_owned(),
-            (_, Some(body)) if text.len() < TEXT_BESIDE_BODY => body.to_string(), // in one line
-            (text, _) => text.to_owned(),
+        let text: &str = if self.text.is_empty() { &self.stderr } else { &self.text };
+        let content: Cow<'_, str> = match (text.trim(), &self.body) {
+            // In one line. A character has at most four bytes.
+            (_, Some(body)) => Cow::Owned(body.beginning(4 * (EXCERPT + 2))),
+            ("", None) => "nothing".into(),
+            (text, None) => text.into(),
         };
         format!("{status}{}", printable(&content, EXCERPT))
     }
 }
 
+/// At least as many as the values of JSON, or the lines of another text.
+pub(super) fn count_values(bytes: &[u8]) -> usize {
+    bytes.iter().filter(|byte| matches!(byte, b',' | b'[' | b'{' | b'\n')).count() + 1
+}
+
 /// An entry of `answers`: every name is there, so that a list with members that did not answer can be filtered.
-pub(super) fn entry(instance: &str, outcome: &Result<Answer, ProbeError>) -> Value {
-    let mut entry = json!({
-        "instance": instance, "error": null, "status": null, "headers": {}, "text": "", "body": null, "kv": {},
-    });
-    if let Some(entry) = entry.as_object_mut() {
-        match outcome {
-            Ok(answer) => entry.extend(answer.names()),
-            Err(error) => drop(entry.insert("error".to_owned(), error.to_string().into())),
-        }
-    }
-    entry
+pub(super) fn entry(instance: &str, outcome: &Result<Answer, ProbeError>) -> SharedValue {
+    let error = outcome.as_ref().err().map(ToString::to_string);
+    let defaults = [
+        ("instance", json!(instance)),
+        ("error", json!(error)),
+        ("status", Value::Null),
+        ("headers", json!({})),
+        ("text", json!("")),
+        ("body", Value::Null),
+        ("kv", json!({})),
+    ];
+    let defaults = defaults.into_iter().map(|(name, value)| (name.to_owned(), SharedValue::new(&value)));
+    SharedValue::map(defaults.chain(outcome.iter().flat_map(Answer::names)))
 }
 
 /// Lines of `key: value`, `key=value`, `key<tab>value` or `key value`, by whichever separator comes first. Comments
@@ -145,8 +172,8 @@ pub(super) enum ProbeError {
     #[error("no complete answer within {} ms", .0.as_millis())]
     TooLong(Duration),
     /// Too large.
-    #[error("the answer is larger than {0} bytes")]
-    TooLarge(usize),
+    #[error("the answer has more than {0}, which is the most that es_cluster reads")]
+    TooLarge(AnswerLimit),
     /// The answer breaks the protocol.
     #[error("not an answer of this protocol: {}", printable(.0, EXCERPT))]
     Garbage(String),
@@ -156,6 +183,17 @@ pub(super) enum ProbeError {
     /// The request can't be made.
     #[error("the request can't be made: {}", printable(.0, EXCERPT))]
     Request(String),
+}
+
+/// The limit that an answer exceeds.
+#[derive(Debug, Clone, Copy, thiserror::Error)]
+pub(super) enum AnswerLimit {
+    #[error("{} MiB", MAX_BYTES >> 20)]
+    Bytes,
+    #[error("{} million values", MAX_VALUES / 1_000_000)]
+    Values,
+    #[error("{},000 partitions", MAX_PARTITIONS / 1000)]
+    Partitions,
 }
 
 impl ProbeError {
@@ -197,6 +235,6 @@ mod tests {
     #[test]
     fn deeply_nested_json_is_not_parsed() {
         let deep = "[".repeat(100_000);
-        assert_eq!(Answer::default().read(deep.as_bytes(), Parse::Json, false).body, None);
+        assert!(Answer::default().read(deep.as_bytes(), Parse::Json, false).body.is_none());
     }
 }

@@ -257,9 +257,9 @@ impl LoginLine {
             bytes.push(byte[0]);
         }
         let answer = Answer::default().read(&bytes, Parse::Auto, false);
-        let context = self.context.with(&json!({ "text": answer.text }));
+        let context = self.context.with(&json!({ "text": &*answer.text }));
         let held = context.eval_bool(&self.until.0);
         let held = held.map_err(|error| ProbeError::Request(format!("`{}`: {error}", self.until.0.value)))?;
-        Ok((!held).then(|| if answer.text.trim().is_empty() { "nothing".to_owned() } else { answer.text }))
+        Ok((!held).then(|| if answer.text.trim().is_empty() { "nothing".to_owned() } else { answer.text.to_string() }))
     }
 }

@@ -5,10 +5,13 @@ use super::connection::{ConnectionWay, ways};
 use super::dial::{Dial, ExecLimits};
 use super::request::ProbeRequest;
 use super::target::ProbedInstance;
+use super::traffic::{CountedStream, Traffic};
 use super::{http, kafka, tcp};
 use crate::desired::Platform;
 use crate::model::Parse;
 use crate::remote::Stream;
+use std::pin::pin;
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
@@ -27,38 +30,45 @@ pub(super) struct Exchange<'a> {
     pub(super) dial: &'a dyn Dial,
     pub(super) target: ProbedInstance<'a>,
     pub(super) parse: Parse,
-    /// The limit of each answer, connection included.
+    /// The limit of each answer, connection included. A large answer gets more while it arrives.
     pub(super) within: Duration,
 }
 
 impl Exchange<'_> {
     /// Sends a request, and the one that follows after a success. If the second one fails, its answer is returned.
-    pub(super) async fn answer(&self, request: &ProbeRequest) -> Result<Answer, ProbeError> {
-        let answer = self.send(request).await?;
+    pub(super) async fn answer(&self, request: &ProbeRequest, traffic: &Arc<Traffic>) -> Result<Answer, ProbeError> {
+        let answer = self.send(request, traffic).await?;
         let Some(further) = request.further().filter(|_| answer.is_plain_success()) else { return Ok(answer) };
-        Ok(answer.followed_by(self.send(&further).await?))
+        Ok(answer.followed_by(self.send(&further, traffic).await?))
     }
 
-    async fn send(&self, request: &ProbeRequest) -> Result<Answer, ProbeError> {
+    async fn send(&self, request: &ProbeRequest, traffic: &Arc<Traffic>) -> Result<Answer, ProbeError> {
         let Self { platform, dial, target, parse, within } = *self;
         let deadline = Instant::now() + within;
-        let work = async {
+        let mut work = pin!(async {
             let Some(port) = request.port() else { return exec(dial, target, request, parse, within).await };
             let mut first_error = None;
             for way in ways(platform, target, port)? {
                 let address = way.address.as_ref().unwrap_or(&target.host.address);
                 let stream = dial.tcp(&target.host.name, address, port).await?;
-                let answer =
-                    self.exchange_over(&way, stream, request, deadline).await.map_err(|error| way.explained(error));
-                match answer {
+                traffic.connected();
+                let answer = self.exchange_over(&way, stream, request, deadline, traffic).await;
+                match answer.map_err(|error| way.explained(error)) {
                     // It may still accept the previous value of the secret.
                     Err(error) if error.is_unknown() => drop(first_error.get_or_insert(error)),
                     answer => return answer,
                 }
             }
             Err(first_error.unwrap_or_else(|| ProbeError::Request("its module declares no way to connect".to_owned())))
-        };
-        tokio::time::timeout_at(deadline + MARGIN, work).await.unwrap_or(Err(ProbeError::TooLong(within)))
+        });
+        let mut earned = Duration::ZERO;
+        loop {
+            match tokio::time::timeout_at(deadline + earned + MARGIN, &mut work).await {
+                Ok(answer) => return answer,
+                Err(_) if traffic.earned_time() > earned => earned = traffic.earned_time(),
+                Err(_) => return Err(ProbeError::TooLong(within + earned)),
+            }
+        }
     }
 
     async fn exchange_over(
@@ -67,12 +77,13 @@ impl Exchange<'_> {
         stream: Box<dyn Stream>,
         request: &ProbeRequest,
         deadline: Instant,
+        traffic: &Arc<Traffic>,
     ) -> Result<Answer, ProbeError> {
         let Self { platform, dial, target, parse, .. } = *self;
         let stream = way.open(stream).await?;
         match request {
             ProbeRequest::Http { http, .. } => {
-                let answer = http::exchange(stream, http, way.auth.as_ref(), parse).await?;
+                let answer = http::exchange(stream, http, way.auth.as_ref(), parse, traffic).await?;
                 if way.auth.is_some() && answer.status == Some(UNAUTHORIZED) {
                     return Err(way.refused("401"));
                 }
@@ -81,6 +92,7 @@ impl Exchange<'_> {
             ProbeRequest::Tcp { line, .. } => tcp::exchange(stream, line.as_deref(), parse, deadline).await,
             ProbeRequest::Kafka { port, extras } => {
                 let peers = kafka::BrokerPeers { platform, dial, probed: target.instance, port: *port };
+                let stream = Box::new(CountedStream { stream, traffic: Arc::clone(traffic) });
                 kafka::exchange(stream, way, extras, &peers).await
             }
             ProbeRequest::Exec { .. } => Err(ProbeError::Request("a program has no port".to_owned())),

@@ -87,7 +87,7 @@ impl GivenAnswers {
         let fitting = own.filter_map(|answer| Some(((fit(answer)?, answer.on.is_some()), &answer.content)));
         match (fitting.max_by_key(|(rank, _)| *rank).map(|(_, content)| content), request) {
             (Some(AnswerContent::Metadata(metadata)), ProbeRequest::Kafka { port, extras }) => {
-                Ok(Answer { body: Some(kafka::given_body(metadata, *port, extras)), ..Answer::default() })
+                Ok(Answer::of_body(&kafka::given_body(metadata, *port, extras)))
             }
             (Some(AnswerContent::Text { status, headers, text, .. }), _) => {
                 let text =

@@ -3,13 +3,14 @@
 //! A connection serves one request: on loopback, setting one up takes less than a tenth of a millisecond, against
 //! polls every 250 ms, and a connection that is kept would answer for a process that is long gone.
 
-use super::answer::{Answer, ProbeError};
+use super::answer::{Answer, AnswerLimit, MAX_BYTES, MAX_VALUES, ProbeError, count_values};
 use super::connection::Credentials;
+use super::traffic::Traffic;
 use crate::model::{HttpMethod, Parse};
 use crate::remote::Stream;
 use data_encoding::BASE64;
 use http_body_util::{BodyExt as _, Full};
-use hyper::body::{Bytes, Incoming};
+use hyper::body::{Body as _, Bytes, Incoming};
 use hyper::client::conn::http1;
 use hyper::header::HeaderValue;
 use hyper::{HeaderMap, Method, Request, Response};
@@ -18,9 +19,6 @@ use serde_json::{Map, Value};
 use std::error::Error as StdError;
 use std::pin::pin;
 use std::sync::Arc;
-
-/// Largest body, in bytes. A table of all shards of a large cluster has a few MiB.
-const MAX_BODY: usize = 8 << 20;
 
 /// Largest status line with headers, in bytes.
 const MAX_HEAD: usize = 64 << 10;
@@ -46,6 +44,7 @@ pub(super) async fn exchange(
     request: &HttpRequest,
     auth: Option<&Credentials>,
     parse: Parse,
+    traffic: &Traffic,
 ) -> Result<Answer, ProbeError> {
     let message = message(request, auth)?;
     let (mut sender, connection) = http1::Builder::new()
@@ -57,7 +56,7 @@ pub(super) async fn exchange(
     let mut connection = pin!(connection);
     let mut answer = pin!(async {
         let response = sender.send_request(message).await.map_err(failure)?;
-        read(response, parse).await
+        read(response, parse, traffic).await
     });
     // The connection moves the bytes, so it is driven until the answer is read. It may end earlier.
     let mut is_closed = false;
@@ -114,16 +113,25 @@ fn authorization(auth: &Credentials) -> Result<HeaderValue, ProbeError> {
     Ok(value)
 }
 
-async fn read(response: Response<Incoming>, parse: Parse) -> Result<Answer, ProbeError> {
+async fn read(response: Response<Incoming>, parse: Parse, traffic: &Traffic) -> Result<Answer, ProbeError> {
     let (head, mut body) = response.into_parts();
+    if body.size_hint().lower() > MAX_BYTES as u64 {
+        return Err(ProbeError::TooLarge(AnswerLimit::Bytes));
+    }
     // Copied part by part: a body of millions of tiny parts must not cost more than its bytes.
     let mut bytes = Vec::new();
     while let Some(frame) = body.frame().await {
         let frame = frame.map_err(|error| ProbeError::Garbage(format!("its end is missing ({error})")))?;
-        bytes.extend_from_slice(frame.data_ref().map_or(&[], |data| data));
-        if bytes.len() > MAX_BODY {
-            return Err(ProbeError::TooLarge(MAX_BODY));
+        let part: &[u8] = frame.data_ref().map_or(&[], |data| data);
+        if bytes.len() + part.len() > MAX_BYTES {
+            return Err(ProbeError::TooLarge(AnswerLimit::Bytes));
         }
+        traffic.received(part.len());
+        bytes.extend_from_slice(part);
+    }
+    // A value has at least one byte.
+    if bytes.len() > MAX_VALUES && count_values(&bytes) > MAX_VALUES {
+        return Err(ProbeError::TooLarge(AnswerLimit::Values));
     }
     let answer = Answer {
         status: Some(head.status.as_u16().into()),

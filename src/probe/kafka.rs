@@ -1,4 +1,4 @@
-//! The requests of the Kafka protocol that modules need: the metadata of all topics, how many copies partitions can
+//! The requests of the Kafka protocol that modules need: the metadata of brokers and topics, how many copies partitions can
 //! lose, the API versions of a broker, its configuration, and moves of partitions.
 //!
 //! They are written by hand. The `kafka-protocol` crate allocates as much as an answer claims to have
@@ -33,15 +33,13 @@ pub(super) use stricter::DeclaredLimits;
 pub(super) use tasks::BrokerTask;
 pub(super) use topics::DeclaredTopics;
 
-use super::answer::{Answer, ProbeError};
+use super::answer::{Answer, AnswerLimit, MAX_BYTES, ProbeError};
 use super::connection::ConnectionWay;
+use crate::expr::SharedValue;
 use crate::remote::Stream;
-use metadata::{ClusterMetadata, metadata_request};
-use serde_json::{Value, json};
+use metadata::ClusterMetadata;
+use serde_json::{Map, Value};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
-
-/// Largest answer, in bytes: some 100,000 partitions.
-const MAX_ANSWER: usize = 8 << 20;
 
 /// The correlation id of every request; the answer repeats it.
 const CORRELATION: i32 = 0x6573;
@@ -73,10 +71,12 @@ fn framed(key: i16, version: i16, body: &[u8]) -> Vec<u8> {
     framed
 }
 
-/// What a probe needs beside the metadata.
+/// What a probe needs beside the live brokers.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-#[expect(clippy::struct_excessive_bools, reason = "each is a property that a module can write")]
+#[expect(clippy::struct_excessive_bools, reason = "a module can ask for each by itself")]
 pub(super) struct MetadataExtras {
+    /// All partitions.
+    pub(super) partitions: bool,
     /// The versions of the requests that the broker understands.
     pub(super) apis: bool,
     /// How many copies each partition can lose.
@@ -113,43 +113,43 @@ pub(super) async fn exchange(
         Value::Null
     };
     if let Some(task) = &extras.task {
-        return Ok(Answer { body: Some(task.run(stream, peers, &apis, extras.change).await?), ..Answer::default() });
+        return Ok(Answer::of_body(&task.run(stream, peers, &apis, extras.change).await?));
     }
-    // A controller knows no such request, and ends the connection.
-    let mut body = if apis.is_null() || newest_version(&apis, METADATA).is_some() {
-        read_metadata(&send_request(&mut *stream, &metadata_request()).await?)?
+    let stream = &mut *stream;
+    let mut cluster = if !apis.is_null() && newest_version(&apis, METADATA).is_none() {
+        // A controller knows no such request, and ends the connection.
+        ClusterMetadata { controller: -1, ..ClusterMetadata::default() }
+    } else if extras.partitions && extras.limits.is_none() {
+        ClusterMetadata::fetch(stream).await?
     } else {
-        json!({"brokers": [], "controller": -1, "partitions": []})
+        ClusterMetadata::fetch_brokers(stream).await?
     };
-    if extras.spare {
-        spare::add(&mut *stream, &mut body, &apis).await?;
+    let mut fields = Map::new();
+    if let Some(declared) = &extras.topics {
+        fields.insert("topics".to_owned(), topics::exchange(stream, declared, extras.change).await?);
     }
-    let topics = match &extras.topics {
-        Some(declared) => Some(topics::exchange(&mut *stream, declared, extras.change, &body).await?),
-        None => None,
-    };
-    let acls = match &extras.acls {
-        Some(declared) => Some(acls::exchange(&mut *stream, declared, extras.change).await?),
-        None => None,
-    };
-    let limits = match &extras.limits {
-        Some(declared) => Some(limits::exchange(&mut *stream, declared, &body).await?),
-        None => None,
-    };
-    let Some(fields) = body.as_object_mut() else { return Err(garbage("the answer is empty")) };
-    fields.extend(topics.map(|topics| ("topics".to_owned(), topics)));
-    fields.extend(acls.map(|acls| ("acls".to_owned(), acls)));
-    fields.extend(limits.map(|limits| ("limits".to_owned(), limits)));
+    if let Some(declared) = &extras.acls {
+        fields.insert("acls".to_owned(), acls::exchange(stream, declared, extras.change).await?);
+    }
+    if let Some(declared) = &extras.limits {
+        let (limits, compared) = limits::exchange(stream, declared).await?;
+        fields.insert("limits".to_owned(), limits);
+        cluster.partitions = compared;
+    }
+    let minimums = spare::minimums(stream, if extras.spare { &cluster.partitions } else { &[] }, &apis).await?;
     if extras.quorum {
-        fields.insert("quorum".to_owned(), quorum::read(&mut *stream, &apis).await?);
+        fields.insert("quorum".to_owned(), quorum::read(stream, &apis).await?);
     }
     if extras.apis {
         fields.insert("apis".to_owned(), apis);
     }
     if let Some(broker) = &extras.broker {
-        fields.extend(configs::exchange(&mut *stream, broker).await?);
+        fields.extend(configs::exchange(stream, broker).await?);
     }
-    Ok(Answer { body: Some(body), ..Answer::default() })
+    let size = cluster.size();
+    let metadata = cluster.into_fields(extras.partitions, &minimums);
+    let others = fields.into_iter().map(|(name, value)| (name, SharedValue::new(&value)));
+    Ok(Answer { body: Some(SharedValue::map(metadata.into_iter().chain(others))), size, ..Answer::default() })
 }
 
 /// Sends one request and reads its answer.
@@ -159,8 +159,8 @@ async fn send_request(stream: &mut dyn Stream, request: &[u8]) -> Result<Vec<u8>
     let mut length = [0; 4];
     stream.read_exact(&mut length).await.map_err(ProbeError::lost)?;
     let length = usize::try_from(i32::from_be_bytes(length)).map_err(|_| garbage("a negative length"))?;
-    if length > MAX_ANSWER {
-        return Err(ProbeError::TooLarge(MAX_ANSWER));
+    if length > MAX_BYTES {
+        return Err(ProbeError::TooLarge(AnswerLimit::Bytes));
     }
     // Grows with the bytes that arrive, not with the claimed length.
     let mut bytes = Vec::new();
@@ -186,11 +186,6 @@ fn read_api_versions(bytes: &[u8]) -> Result<Value, ProbeError> {
         Ok(())
     })?;
     Ok(all.into())
-}
-
-/// The answer to a request for metadata, as a `body`.
-fn read_metadata(bytes: &[u8]) -> Result<Value, ProbeError> {
-    Ok(ClusterMetadata::read(bytes)?.body())
 }
 
 /// The unread rest of an answer.
@@ -247,70 +242,4 @@ impl<'a> AnswerBytes<'a> {
 
 fn garbage(what: &str) -> ProbeError {
     ProbeError::Garbage(what.to_owned())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::metadata::MAX_PARTITIONS;
-    use super::{CORRELATION, metadata_request, read_metadata};
-    use serde_json::json;
-
-    fn head(brokers: i32) -> Vec<u8> {
-        let mut bytes = Vec::from(CORRELATION.to_be_bytes());
-        bytes.extend(brokers.to_be_bytes());
-        bytes
-    }
-
-    fn text(bytes: &mut Vec<u8>, text: &str) {
-        bytes.extend(i16::try_from(text.len()).unwrap().to_be_bytes());
-        bytes.extend(text.as_bytes());
-    }
-
-    /// One broker, one topic with these partition count and error, and `tail` after the count.
-    fn answer(error: i16, partitions: i32, tail: &[u8]) -> Vec<u8> {
-        let mut bytes = head(1);
-        bytes.extend(7i32.to_be_bytes());
-        text(&mut bytes, "h");
-        bytes.extend(9092i32.to_be_bytes());
-        bytes.extend((-1i16).to_be_bytes());
-        bytes.extend(7i32.to_be_bytes());
-        bytes.extend(1i32.to_be_bytes());
-        bytes.extend(error.to_be_bytes());
-        text(&mut bytes, "t");
-        bytes.push(0);
-        bytes.extend(partitions.to_be_bytes());
-        bytes.extend(tail);
-        bytes
-    }
-
-    #[test]
-    fn the_request_states_its_own_length() {
-        let request = metadata_request();
-        assert_eq!(request[..4], i32::try_from(request.len() - 4).unwrap().to_be_bytes());
-    }
-
-    #[test]
-    fn a_topic_with_an_error_and_no_partition_is_a_row_without_a_leader() {
-        let body = read_metadata(&answer(5, 0, &[])).unwrap();
-        assert_eq!(body["brokers"], json!([{"id": 7, "host": "h", "port": 9092}]));
-        let row = json!({"topic": "t", "partition": -1, "leader": -1, "replicas": [], "isr": [], "error": 5});
-        assert_eq!(body["partitions"], json!([row]));
-    }
-
-    #[test]
-    fn truncated_metadata_and_invalid_lengths_are_errors() {
-        let mut partition = Vec::from([0u8; 2]);
-        partition.extend([0u8; 4]);
-        partition.extend(7i32.to_be_bytes());
-        partition.extend([0, 0, 0, 1, 0, 0, 0, 7, 0, 0, 0, 0]);
-        let whole = answer(0, 1, &partition);
-        assert_eq!(read_metadata(&whole).unwrap()["partitions"][0]["replicas"], json!([7]));
-        for cut in 0..whole.len() {
-            assert!(read_metadata(&whole[..cut]).is_err(), "cut at {cut}");
-        }
-        assert!(read_metadata(&head(i32::MAX)).is_err());
-        assert!(read_metadata(&answer(0, i32::MAX, &partition)).is_err());
-        assert!(read_metadata(&answer(0, i32::MAX, &vec![0; 18 * (MAX_PARTITIONS + 1)])).is_err());
-        assert!(read_metadata(b"HTTP/1.1 400 Bad Request\r\n\r\n").is_err());
-    }
 }

@@ -1,9 +1,9 @@
 //! The real [`Services`](crate::host::Services): probes the running services through their own APIs, and judges the
 //! answers with the modules' expressions.
 //!
-//! A question goes through these files: [`services`](Prober) finds the module's probes, `scope` chooses the instances,
-//! `request` renders what is sent, `connection` opens TLS and logs in, `http`, `tcp` or `kafka` exchange it over a
-//! [`Dial`], and `judge` evaluates the answer.
+//! A question goes through these files: [`services`](Prober) finds the module's probes, `scope` and `one_answer` choose
+//! the instances, `request` renders what is sent, `connection` opens TLS and logs in, `http`, `tcp` or `kafka` exchange it
+//! over a [`Dial`], and `judge` evaluates the answer.
 //!
 //! Answers are untrusted: every exchange is bounded in time and size. An answer that can't be evaluated does not hold,
 //! and the verdict shows it.
@@ -18,6 +18,9 @@ mod given;
 mod http;
 mod judge;
 mod kafka;
+mod one_answer;
+mod readers;
+mod reply;
 mod request;
 mod scope;
 mod services;
@@ -30,7 +33,9 @@ mod tcp;
 #[cfg(test)]
 mod tests;
 mod tls;
+mod traffic;
 mod tunnels;
+mod values;
 mod zone_losses;
 
 pub use collect::{LOOK_WITHIN, observe_services};

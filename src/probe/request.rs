@@ -3,6 +3,7 @@
 use super::answer::ProbeError;
 use super::http::HttpRequest;
 use super::kafka;
+use super::readers::AnswerReaders;
 use super::target::ProbedInstance;
 use crate::expr::Context;
 use crate::inventory::printable;
@@ -35,7 +36,12 @@ pub(super) enum ProbeRequest {
 
 impl ProbeRequest {
     /// Renders the probe's templates.
-    pub(super) fn render(probe: &Probe, target: ProbedInstance<'_>, context: &Context) -> Result<Self, ProbeError> {
+    pub(super) fn render(
+        probe: &Probe,
+        target: ProbedInstance<'_>,
+        context: &Context,
+        readers: AnswerReaders<'_>,
+    ) -> Result<Self, ProbeError> {
         let render = |template: &Template| {
             let text = context.render(&template.0);
             text.map_err(|error| ProbeError::Request(format!("`{}`: {error}", template.0.value)))
@@ -73,9 +79,21 @@ impl ProbeRequest {
                 let leftovers = declared(wanted.leftovers.as_ref(), render)?.map(kafka::BrokerTask::Leftovers);
                 let task = moves.or(leftovers).or(wanted.elect.then_some(kafka::BrokerTask::Elect));
                 let (apis, spare, quorum, change) = (wanted.apis, wanted.spare, wanted.quorum, wanted.change);
+                let partitions = spare || readers.may_read("partitions");
                 Self::Kafka {
                     port: port(probe, target)?,
-                    extras: kafka::MetadataExtras { apis, spare, quorum, broker, topics, acls, limits, task, change },
+                    extras: kafka::MetadataExtras {
+                        partitions,
+                        apis,
+                        spare,
+                        quorum,
+                        broker,
+                        topics,
+                        acls,
+                        limits,
+                        task,
+                        change,
+                    },
                 }
             }
         })

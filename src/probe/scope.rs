@@ -1,29 +1,29 @@
 //! Which instances a probe is sent to, and the verdict over their answers.
 
-use super::answer::{Answer, ProbeError, entry};
+use super::answer::{ProbeError, entry};
 use super::judge::{self, ProbeAnswer};
+use super::readers::AnswerReaders;
+use super::reply::Reply;
 use super::request::ProbeRequest;
 use super::source::ProbeSource;
 use super::target::ProbedInstance;
+use super::traffic::TrafficWatch;
 use crate::desired::{Instance, Platform};
-use crate::expr::Context;
+use crate::expr::{Context, SharedValue};
 use crate::inventory::Verdict;
 use crate::model::{InstanceId, Probe, ProbeOn};
 use futures::future::BoxFuture;
-use futures::stream::{FuturesUnordered, StreamExt as _};
+use futures::stream::StreamExt as _;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 /// Most instances that are probed at the same time.
 const AT_ONCE: usize = 16;
 
-/// When an instance has not answered for this long, the next one is probed too, if the probe changes nothing.
-const PATIENCE: Duration = Duration::from_millis(1500);
-
-const NO_INSTANCE: &str = "no instance can be probed";
+pub(super) const NO_INSTANCE: &str = "no instance can be probed";
 
 /// What a question needs for its probes: the instances, and the names that expressions see beside the answers.
+#[derive(Clone)]
 pub(super) struct ProbeScope<'a> {
     pub(super) platform: &'a Platform,
     pub(super) source: &'a ProbeSource,
@@ -36,12 +36,16 @@ pub(super) struct ProbeScope<'a> {
     pub(super) unhealthy: &'a BTreeSet<InstanceId>,
     /// The instance that the question is about; a question about a service has none.
     pub(super) subject: Option<&'a Instance>,
+    /// The instance of the service that this run has last seen become ready.
+    pub(super) latest: Option<&'a Instance>,
     /// Whether `service.expected` is the number of members, and not the declared number of instances.
     pub(super) expects_members: bool,
     /// Whether only a successful answer is judged. For a safety rule, an error has no rows, and no rows look safe.
     pub(super) needs_success: bool,
     /// Further names (`value`).
     pub(super) names: Map<String, Value>,
+    /// The expression or template that the caller evaluates on the answer; `None` if it may be any.
+    pub(super) reader: Option<&'a str>,
 }
 
 /// The result of a probe.
@@ -54,45 +58,19 @@ pub(super) struct ProbeResult {
 }
 
 impl ProbeResult {
-    fn failed(why: &str) -> Self {
+    pub(super) fn holds(why: &str) -> Self {
+        Self { verdict: judge::holds(why), context: None, answer_text: String::new() }
+    }
+
+    pub(super) fn failed(why: &str) -> Self {
         Self { verdict: judge::failed(why), context: None, answer_text: why.to_owned() }
     }
 
     /// Without an answer that counts.
-    fn unanswered(reply: &Reply<'_>, why: &str) -> Self {
+    pub(super) fn unanswered(reply: &Reply<'_>, why: &str) -> Self {
         let unknown = reply.outcome.as_ref().is_err_and(ProbeError::is_unknown);
         let failed = Self::failed(why);
         Self { verdict: Verdict { unknown, ..failed.verdict }, ..failed }
-    }
-}
-
-/// The reply of one instance.
-struct Reply<'a> {
-    instance: &'a Instance,
-    /// What expressions see beside the answer.
-    context: Context,
-    /// The instance and the request, for messages.
-    request: String,
-    outcome: Result<Answer, ProbeError>,
-}
-
-impl Reply<'_> {
-    fn short(&self) -> String {
-        match &self.outcome {
-            Ok(answer) => format!("{} answered{}", self.request, answer.code()),
-            Err(_) => self.long(),
-        }
-    }
-
-    fn long(&self) -> String {
-        match &self.outcome {
-            Ok(answer) => format!("{} answered {}", self.request, answer.excerpt()),
-            Err(error) => format!("{}: {error}", self.request),
-        }
-    }
-
-    fn is_success(&self) -> bool {
-        self.outcome.as_ref().is_ok_and(Answer::is_plain_success)
     }
 }
 
@@ -116,20 +94,27 @@ impl<'a> ProbeScope<'a> {
     pub(super) async fn judge(&self, probe: &Probe) -> ProbeResult {
         match self.narrowed(probe) {
             None => self.judge_members(probe).await,
-            Some(scope) if scope.members.is_empty() => ProbeResult {
-                verdict: judge::holds("no instance listens on its port"),
-                context: None,
-                answer_text: String::new(),
-            },
+            Some(scope) if scope.members.is_empty() => ProbeResult::holds("no instance listens on its port"),
             Some(scope) => scope.judge_members(probe).await,
         }
+    }
+
+    /// The same for a caller that evaluates only this expression or template on the answer, which may then be smaller.
+    pub(super) async fn judge_for(&self, probe: &Probe, reader: &str) -> ProbeResult {
+        ProbeScope { reader: Some(reader), ..self.clone() }.judge(probe).await
+    }
+
+    /// The same for a caller that evaluates nothing.
+    pub(super) async fn verdict(&self, probe: &Probe) -> Verdict {
+        self.judge_for(probe, "").await.verdict
     }
 
     async fn judge_members(&self, probe: &Probe) -> ProbeResult {
         match (probe.on, self.subject) {
             (ProbeOn::SelfInstance, Some(subject)) => self.judge_reply(probe, &self.send(probe, subject).await),
             // A question about a service has no *self*: one answer is enough.
-            (ProbeOn::SelfInstance, None) | (ProbeOn::Any, _) => self.judge_any(probe).await,
+            (ProbeOn::SelfInstance, None) | (ProbeOn::Any, _) => self.judge_first(probe, &self.members).await,
+            (ProbeOn::Latest, _) => self.judge_latest(probe).await,
             (ProbeOn::Each, _) => self.judge_each(probe).await,
             (ProbeOn::All, _) => self.judge_all_together(probe).await,
             (ProbeOn::Leader, _) => match self.leader().await {
@@ -140,49 +125,55 @@ impl<'a> ProbeScope<'a> {
     }
 
     /// The context of expressions: that of the instance that the question is about, else of the probed one.
-    fn context(&self, probed: &Instance) -> Context {
+    fn context(&self, probed: &Instance, readers: AnswerReaders<'_>) -> Context {
         let instance = self.subject.unwrap_or(probed);
         let mut names = self.names.clone();
-        let members: Vec<String> = self.members.iter().map(|member| member.id.to_string()).collect();
-        if self.expects_members {
-            let mut service = instance.context.get("service").unwrap_or_else(|| json!({}));
-            if let Some(service) = service.as_object_mut() {
-                service.insert("expected".to_owned(), members.len().into());
-            }
-            names.insert("service".to_owned(), service);
+        if readers.may_use("members") {
+            names.insert("members".to_owned(), self.members.iter().map(|member| member.id.to_string()).collect());
         }
-        names.insert("members".to_owned(), members.into());
         names.insert("now".to_owned(), self.source.now().into());
         names.entry("as_declared").or_insert(true.into());
         names.entry("stops_with").or_insert(Value::Array(Vec::new()));
-        instance.context.with(&Value::Object(names))
+        let context = instance.context.with(&Value::Object(names));
+        if !self.expects_members {
+            return context;
+        }
+        let expected = SharedValue::new(&json!({ "expected": self.members.len() }));
+        let service = SharedValue::merged(instance.context.shared("service").into_iter().chain([expected]));
+        context.and(&Context::of([("service".to_owned(), service)]))
     }
 
     async fn send(&self, probe: &Probe, instance: &'a Instance) -> Reply<'a> {
-        let context = self.context(instance);
+        self.send_watched(probe, instance, TrafficWatch::default()).await
+    }
+
+    pub(super) async fn send_watched(&self, probe: &Probe, instance: &'a Instance, watch: TrafficWatch) -> Reply<'a> {
+        let readers = AnswerReaders::of(probe, self.reader);
+        let context = self.context(instance, readers);
         let mut request_text = instance.id.to_string();
         let target = match self.platform.hosts.get(&instance.id.host) {
             Some(host) => Ok(ProbedInstance { instance, host }),
             None => Err(ProbeError::Request(format!("host {} is not declared", instance.id.host))),
         };
-        let outcome = match target.and_then(|target| Ok((target, ProbeRequest::render(probe, target, &context)?))) {
+        let request = target.and_then(|target| Ok((target, ProbeRequest::render(probe, target, &context, readers)?)));
+        let outcome = match request {
             Ok((target, request)) => {
                 request_text = format!("{request_text}: {request}");
-                self.source.answer(self.platform, target, probe, &request).await
+                self.source.answer(self.platform, target, probe, &request, &watch).await
             }
             Err(error) => Err(error),
         };
         Reply { instance, context, request: request_text, outcome }
     }
 
-    fn judge_reply(&self, probe: &Probe, reply: &Reply<'_>) -> ProbeResult {
+    pub(super) fn judge_reply(&self, probe: &Probe, reply: &Reply<'_>) -> ProbeResult {
         let long = reply.long();
         let answer = match &reply.outcome {
             Ok(answer) if !self.needs_success || answer.is_plain_success() => answer,
             _ => return ProbeResult::unanswered(reply, &long),
         };
-        let context = reply.context.with(&Value::Object(answer.names()));
-        let names_instance = matches!(probe.on, ProbeOn::Each | ProbeOn::Leader);
+        let context = reply.context.with_answer(answer.names(), answer.size);
+        let names_instance = matches!(probe.on, ProbeOn::Each | ProbeOn::Latest | ProbeOn::Leader);
         let answer = ProbeAnswer {
             probe,
             is_success: answer.is_plain_success(),
@@ -194,81 +185,36 @@ impl<'a> ProbeScope<'a> {
         ProbeResult { verdict: self.source.judged(probe, answer.judge()), context: Some(context), answer_text: long }
     }
 
-    /// Judges the answer of the first member, by name, that gives one. After HTTP 5xx or 429 the next member is
-    /// probed; if none does better, the error counts. A question that no member answers goes to removed instances.
-    async fn judge_any(&self, probe: &Probe) -> ProbeResult {
-        let mut failures = match self.first_answer(probe, &self.members).await {
-            Ok(reply) => return self.judge_reply(probe, &reply),
-            Err(failures) => failures,
-        };
-        failures.sort_by(|a, b| a.instance.id.cmp(&b.instance.id));
-        if let Some(reply) = failures.iter().find(|reply| reply.outcome.is_ok()) {
-            return self.judge_reply(probe, reply);
-        }
-        let Some(first) = failures.first() else { return ProbeResult::failed(NO_INSTANCE) };
-        if ProbeRequest::only_reads(probe) {
-            let leaving: Vec<_> = self.leaving.iter().copied().filter(|one| one.is_probed_by(probe)).collect();
-            if let Ok(reply) = self.first_answer(probe, &leaving).await {
-                return self.judge_reply(probe, &reply);
-            }
-        }
-        ProbeResult::unanswered(first, &judge::and_more(&first.long(), failures.len()))
-    }
-
-    /// The first answer of an instance that can serve, or else the replies of these instances. A request that changes
-    /// something is sent to one at a time, and to no third after two that did not answer in time: they are all busy then,
-    /// and each would add its time limit.
-    async fn first_answer(&self, probe: &Probe, instances: &[&'a Instance]) -> Result<Reply<'a>, Vec<Reply<'a>>> {
-        let mut waiting = instances.iter().copied();
-        let mut requests: FuturesUnordered<BoxFuture<'_, Reply<'a>>> = FuturesUnordered::new();
-        let mut failures: Vec<Reply<'a>> = Vec::new();
-        let only_reads = ProbeRequest::only_reads(probe);
-        loop {
-            if requests.is_empty() {
-                let too_late = failures.iter().filter(|reply| matches!(reply.outcome, Err(ProbeError::TooLong(_))));
-                match waiting.next() {
-                    Some(member) if only_reads || too_late.count() < 2 => {
-                        requests.push(Box::pin(self.send(probe, member)));
-                    }
-                    _ => return Err(failures),
-                }
-            }
-            let patience = async {
-                if only_reads {
-                    tokio::time::sleep(PATIENCE).await;
-                } else {
-                    std::future::pending::<()>().await;
-                }
-            };
-            tokio::select! {
-                Some(reply) = requests.next() => match &reply.outcome {
-                    Ok(answer) if !answer.is_unavailable() => return Ok(reply),
-                    _ => failures.push(reply),
-                },
-                () = patience => if let Some(member) = waiting.next() {
-                    requests.push(Box::pin(self.send(probe, member)));
-                },
-            }
-        }
-    }
-
     async fn send_to_all(&self, probe: &Probe) -> Vec<Reply<'a>> {
-        self.send_to(probe, &self.members).await
-    }
-
-    async fn send_to(&self, probe: &Probe, members: &[&'a Instance]) -> Vec<Reply<'a>> {
         // Collected first: a stream over the borrowed list would not be `Send` for all lifetimes.
         let requests: Vec<BoxFuture<'_, Reply<'a>>> =
-            members.iter().map(|member| Box::pin(self.send(probe, member)) as BoxFuture<'_, _>).collect();
+            self.members.iter().map(|member| Box::pin(self.send(probe, member)) as BoxFuture<'_, _>).collect();
         futures::stream::iter(requests).buffered(AT_ONCE).collect().await
     }
 
-    /// Members whose own answer does not hold.
+    /// The verdict of each of these instances. An answer is dropped as soon as it is judged.
+    async fn verdicts(&self, probe: &Probe, instances: &[&'a Instance]) -> Vec<Verdict> {
+        let mut requests: Vec<BoxFuture<'_, Verdict>> = Vec::new();
+        for &instance in instances {
+            requests.push(Box::pin(async move { self.judge_reply(probe, &self.send(probe, instance).await).verdict }));
+        }
+        futures::stream::iter(requests).buffered(AT_ONCE).collect().await
+    }
+
+    /// The members that were not unhealthy before.
+    pub(super) fn members_that_count(&self) -> Vec<&'a Instance> {
+        self.members.iter().copied().filter(|member| !self.unhealthy.contains(&member.id)).collect()
+    }
+
+    /// Members whose own answer does not hold, or the one that stands for theirs.
     pub(super) async fn failing(&self, probe: &Probe) -> BTreeSet<InstanceId> {
-        let replies = self.send_to_all(probe).await;
-        let replies = replies.iter().filter(|reply| reply.instance.is_probed_by(probe));
-        let failing = replies.filter(|reply| !self.judge_reply(probe, reply).verdict.holds);
-        failing.map(|reply| reply.instance.id.clone()).collect()
+        let probed: Vec<_> = self.members.iter().copied().filter(|member| member.is_probed_by(probe)).collect();
+        let verdicts = match probe.on {
+            ProbeOn::Each => Self { reader: Some(""), ..self.clone() }.verdicts(probe, &probed).await,
+            ProbeOn::Latest => vec![self.verdict(probe).await; probed.len()],
+            _ => Vec::new(),
+        };
+        probed.iter().zip(verdicts).filter(|(_, verdict)| !verdict.holds).map(|(member, _)| member.id.clone()).collect()
     }
 
     /// Judges the answer of each member on its own: every one must hold.
@@ -276,10 +222,7 @@ impl<'a> ProbeScope<'a> {
         if self.members.is_empty() {
             return ProbeResult::failed(NO_INSTANCE);
         }
-        let counted: Vec<_> = self.members.iter().copied().filter(|one| !self.unhealthy.contains(&one.id)).collect();
-        let replies = self.send_to(probe, &counted).await;
-        let verdicts: Vec<Verdict> = replies.iter().map(|reply| self.judge_reply(probe, reply).verdict).collect();
-        let verdict = judge::each(&verdicts);
+        let verdict = judge::each(&self.verdicts(probe, &self.members_that_count()).await);
         ProbeResult { answer_text: verdict.says.clone(), verdict, context: None }
     }
 
@@ -294,8 +237,9 @@ impl<'a> ProbeScope<'a> {
             return ProbeResult::failed(&reply.long());
         }
         let entry = |reply: &Reply<'_>| entry(&reply.instance.id.to_string(), &reply.outcome);
-        let entries: Vec<Value> = replies.iter().map(entry).collect();
-        let context = first.context.with(&json!({ "answers": entries }));
+        let entries = SharedValue::list(replies.iter().map(entry));
+        let size = replies.iter().filter_map(|reply| reply.outcome.as_ref().ok()).map(|answer| answer.size).sum();
+        let context = first.context.with_answer([("answers".to_owned(), entries)], size);
         let long = match failure {
             Some(reply) if probe.until.is_none() => reply.long(),
             _ => replies.iter().map(Reply::long).collect::<Vec<_>>().join("; "),
@@ -318,7 +262,7 @@ impl<'a> ProbeScope<'a> {
     pub(super) async fn leads(&self, subject: &Instance) -> Verdict {
         let mut verdict = judge::failed("the module has no `last`");
         for probe in subject.module.rolling.last.iter().filter(|probe| self.has_member_for(probe)) {
-            verdict = self.judge(probe).await.verdict;
+            verdict = self.verdict(probe).await;
             if verdict.holds {
                 break;
             }
@@ -348,19 +292,8 @@ impl<'a> ProbeScope<'a> {
     }
 
     fn goes_last<'b>(&'b self, member: &'b Instance) -> BoxFuture<'b, Verdict> {
-        let (members, leaving) = (self.members.clone(), self.leaving.clone());
         Box::pin(async move {
-            let scope = ProbeScope {
-                platform: self.platform,
-                source: self.source,
-                members,
-                leaving,
-                unhealthy: self.unhealthy,
-                subject: Some(member),
-                expects_members: self.expects_members,
-                needs_success: false,
-                names: Map::new(),
-            };
+            let scope = ProbeScope { subject: Some(member), needs_success: false, names: Map::new(), ..self.clone() };
             scope.leads(member).await
         })
     }

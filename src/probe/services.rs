@@ -5,47 +5,59 @@ use super::given::GivenAnswers;
 use super::judge;
 use super::scope::ProbeScope;
 use super::source::ProbeSource;
+use super::values::{ERROR, ask, holds_or_error, status_line, write};
 use crate::desired::{DesiredService, Instance, Platform};
 use crate::host::{HookTime, Question, Services};
 use crate::inventory::{Verdict, printable};
 use crate::model::{
-    Gate, Hook, InstanceId, Name, ProbeOn, SafetyRule, ServiceName, ServiceSetting, StatusLine, ValueProbe, Version,
+    Gate, Hook, InstanceId, Name, SafetyRule, ServiceName, ServiceSetting, StatusLine, ValueProbe, Version,
 };
 use crate::plan::GateKind;
 use async_trait::async_trait;
 use serde_json::{Map, Value};
-use std::collections::BTreeSet;
-use std::sync::{Arc, Mutex, PoisonError};
-
-/// Longest message about a setting, in characters.
-const ERROR: usize = 700;
-
-/// Longest line of `status`, in characters.
-const STATUS_LINE: usize = 200;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 /// Probes services over a [`Dial`], as their modules declare.
 pub struct Prober {
     platform: Arc<Platform>,
     source: ProbeSource,
+    /// Shared with its looks.
+    changes: Arc<Mutex<SeenChanges>>,
+}
+
+/// What a run has changed since the instances were observed.
+#[derive(Default)]
+struct SeenChanges {
     /// Instances that listened elsewhere when they were observed, and now listen where they are declared.
-    switched: Mutex<BTreeSet<InstanceId>>,
+    switched: BTreeSet<InstanceId>,
+    /// The instance of each service that became ready last.
+    latest: BTreeMap<ServiceName, InstanceId>,
 }
 
 impl Prober {
     /// For the instances of a platform.
     pub fn new(platform: Arc<Platform>, dial: Arc<dyn Dial>) -> Self {
-        Self { platform, source: ProbeSource::Network { dial, shared: None }, switched: Mutex::default() }
+        Self { platform, source: ProbeSource::Network { dial, shared: None }, changes: Arc::default() }
     }
 
     /// For a test case of a module, which has the answers.
     pub fn with_answers(platform: Arc<Platform>, answers: Arc<GivenAnswers>) -> Self {
-        Self { platform, source: ProbeSource::Case(answers), switched: Mutex::default() }
+        Self { platform, source: ProbeSource::Case(answers), changes: Arc::default() }
+    }
+
+    fn for_look(&self, source: ProbeSource) -> Self {
+        Self { platform: Arc::clone(&self.platform), source, changes: Arc::clone(&self.changes) }
+    }
+
+    fn changes(&self) -> MutexGuard<'_, SeenChanges> {
+        self.changes.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// An instance with the ports that it listens on now.
     fn instance_now(&self, id: &InstanceId) -> Option<&Instance> {
-        let is_switched = self.switched.lock().unwrap_or_else(PoisonError::into_inner).contains(id);
-        self.platform.running_elsewhere.get(id).filter(|_| !is_switched).or_else(|| self.platform.instance(id))
+        let elsewhere = self.platform.running_elsewhere.get(id).filter(|_| !self.changes().switched.contains(id));
+        elsewhere.or_else(|| self.platform.instance(id))
     }
 
     /// Instances with the ports that they listen on now, by name.
@@ -60,6 +72,7 @@ impl Prober {
         let service = members.first().map(|member| &member.service);
         let removed = service.into_iter().flat_map(|service| self.platform.removed_of(service));
         let leaving = removed.filter(|one| members.iter().all(|member| member.id != one.id)).collect();
+        let latest = service.and_then(|service| self.platform.instance(self.changes().latest.get(service)?));
         ProbeScope {
             platform: &self.platform,
             source: &self.source,
@@ -67,9 +80,11 @@ impl Prober {
             leaving,
             unhealthy: const { &BTreeSet::new() },
             subject,
+            latest,
             expects_members: false,
             needs_success: false,
             names: Map::new(),
+            reader: None,
         }
     }
 
@@ -108,8 +123,7 @@ impl Prober {
 
     async fn gate(scope: &ProbeScope<'_>, gate: &Gate) -> Verdict {
         let probes = gate.probes.iter().filter(|probe| scope.subject.is_none_or(|subject| subject.is_probed_by(probe)));
-        let results = futures::future::join_all(probes.map(|probe| scope.judge(probe))).await;
-        judge::all(results.into_iter().map(|result| result.verdict).collect())
+        judge::all(futures::future::join_all(probes.map(|probe| scope.verdict(probe))).await)
     }
 
     /// Whether an instance serves as it is declared.
@@ -170,7 +184,7 @@ impl Prober {
             let others = ids.iter().filter(|other| *other != id).map(ToString::to_string);
             scope.names.insert("stops_with".to_owned(), others.collect());
             scope.needs_success = true;
-            return Ok(scope.judge(&declared.probe).await.verdict);
+            return Ok(scope.verdict(&declared.probe).await);
         }
         Ok(judge::holds("the rule is not about this instance"))
     }
@@ -187,7 +201,7 @@ impl Prober {
         let declared = declared.ok_or_else(|| format!("module {} has no rule `{rule}`", module.name.value))?;
         let scope = self.scope(self.instances_now(members), None);
         let scope = ProbeScope { expects_members: true, needs_success: true, ..scope };
-        Ok(scope.judge(&declared.probe).await.verdict)
+        Ok(scope.verdict(&declared.probe).await)
     }
 
     async fn goes_last(&self, id: &InstanceId) -> Result<Verdict, String> {
@@ -199,28 +213,32 @@ impl Prober {
 #[async_trait]
 impl Services for Prober {
     async fn ask(&self, question: &Question) -> Verdict {
+        // The probes of one gate may need the same answer.
+        let look = self.for_look(self.source.within_a_look());
         let verdict = match question {
-            Question::Ready(id) => self.ready(id).await,
-            Question::Serves { instance, version } => self.serves(instance, version.as_ref()).await,
+            Question::Ready(id) => look.ready(id).await,
+            Question::Serves { instance, version } => look.serves(instance, version.as_ref()).await,
             Question::Service { service, gate, members, unhealthy } => {
-                self.service_gate(service, *gate, members, unhealthy).await
+                look.service_gate(service, *gate, members, unhealthy).await
             }
             Question::HealthySample { service, members, asked } => {
                 let left_out = members.iter().filter(|id| !asked.contains(id)).cloned().collect();
-                self.service_gate(service, GateKind::Healthy, members, &left_out).await
+                look.service_gate(service, GateKind::Healthy, members, &left_out).await
             }
-            Question::Safe { instance, rule } => self.safe(std::slice::from_ref(instance), rule).await,
-            Question::SafeTogether { instances, rule } => self.safe(instances, rule).await,
-            Question::Before { service, phase, rule, members } => self.before(service, phase, rule, members).await,
-            Question::GoesLast(id) => self.goes_last(id).await,
+            Question::Safe { instance, rule } => look.safe(std::slice::from_ref(instance), rule).await,
+            Question::SafeTogether { instances, rule } => look.safe(instances, rule).await,
+            Question::Before { service, phase, rule, members } => look.before(service, phase, rule, members).await,
+            Question::GoesLast(id) => look.goes_last(id).await,
         };
-        verdict.unwrap_or_else(|why| judge::failed(&why))
+        let verdict = verdict.unwrap_or_else(|why| judge::failed(&why));
+        if let (Question::Ready(id), true) = (question, verdict.holds) {
+            self.changes().latest.extend(self.platform.instance(id).map(|one| (one.service.clone(), id.clone())));
+        }
+        verdict
     }
 
     fn for_one_look(&self) -> Option<Arc<dyn Services>> {
-        let switched = self.switched.lock().unwrap_or_else(PoisonError::into_inner).clone();
-        let (platform, source) = (Arc::clone(&self.platform), self.source.for_one_look());
-        Some(Arc::new(Self { platform, source, switched: Mutex::new(switched) }))
+        Some(Arc::new(self.for_look(self.source.for_one_look())))
     }
 
     async fn unhealthy(&self, service: &ServiceName, members: &[InstanceId]) -> BTreeSet<InstanceId> {
@@ -231,13 +249,12 @@ impl Services for Prober {
             return members.iter().zip(ready).filter(|(_, ready)| fails(ready)).map(|(id, _)| id.clone()).collect();
         };
         let scope = ProbeScope { expects_members: true, ..self.scope(self.instances_now(members), None) };
-        let probes = gate.probes.iter().filter(|probe| probe.on == ProbeOn::Each);
-        let failing = futures::future::join_all(probes.map(|probe| scope.failing(probe))).await;
+        let failing = futures::future::join_all(gate.probes.iter().map(|probe| scope.failing(probe))).await;
         failing.into_iter().flatten().collect()
     }
 
     fn switched(&self, instance: &InstanceId, declared: bool) {
-        let mut switched = self.switched.lock().unwrap_or_else(PoisonError::into_inner);
+        let switched = &mut self.changes().switched;
         if declared {
             switched.insert(instance.clone());
         } else {
@@ -282,7 +299,7 @@ impl Services for Prober {
         };
         // The caller repeats the request and decides what a failure means, since it reports each try.
         match hooks.get(index) {
-            Some(Hook::Call { probe, .. }) => holds_or_error(scope.judge(probe).await.verdict),
+            Some(Hook::Call { probe, .. }) => holds_or_error(scope.verdict(probe).await),
             _ => Err(format!("hook {index} of module {} is not a call", declared.module.name.value)),
         }
     }
@@ -304,7 +321,7 @@ impl Services for Prober {
         let (declared, mut scope) = self.scope_of(instance).ok()?;
         let probe = declared.module.drain.as_ref()?.stuck.as_ref()?;
         scope.names.insert("left".to_owned(), left.into());
-        let result = scope.judge(probe).await;
+        let result = scope.judge_for(probe, "").await;
         let says = result.context.zip(probe.says.as_ref()).and_then(|(context, says)| context.render(&says.0).ok());
         says.map(|says| printable(says.trim(), ERROR)).filter(|says| !says.is_empty())
     }
@@ -346,32 +363,4 @@ fn question<'a>(instance: &'a Instance, answer: &Name) -> Option<&'a ValueProbe>
 async fn ask_for_rule(instance: &Instance, question: &ValueProbe, mut scope: ProbeScope<'_>) -> Result<Value, String> {
     scope.names.insert("written".to_owned(), instance.written());
     ask(question, &scope).await
-}
-
-/// Sends a probe, and computes a value from its answer.
-async fn ask(question: &ValueProbe, scope: &ProbeScope<'_>) -> Result<Value, String> {
-    let result = scope.judge(&question.probe).await;
-    let context = result.context.filter(|_| result.verdict.holds).ok_or_else(|| result.verdict.says.clone())?;
-    let value = context.eval(&question.value.0);
-    value.map_err(|error| printable(&format!("{}; no value can be read from that: {error}", result.answer_text), ERROR))
-}
-
-async fn write(setting: &ServiceSetting, mut scope: ProbeScope<'_>, value: &Value) -> Result<(), String> {
-    scope.names.insert("value".to_owned(), value.clone());
-    holds_or_error(scope.judge(&setting.write).await.verdict)
-}
-
-fn holds_or_error(verdict: Verdict) -> Result<(), String> {
-    if verdict.holds { Ok(()) } else { Err(verdict.says) }
-}
-
-async fn status_line(scope: &ProbeScope<'_>, line: &StatusLine) -> String {
-    let result = scope.judge(&line.probe).await;
-    // A line over all members is shown even if some of them did not answer.
-    let is_shown = result.verdict.holds || line.probe.on == ProbeOn::All;
-    let text = match result.context.filter(|_| is_shown) {
-        Some(context) => context.render(&line.show.0).map_err(|error| format!("{}; {error}", result.answer_text)),
-        None => Err(result.verdict.says),
-    };
-    printable(text.unwrap_or_else(|why| why).trim(), STATUS_LINE)
 }

@@ -1,54 +1,87 @@
-//! Questions of one look that need the same answer: the request for it is sent once.
+//! The answers of one look: a request that several of its questions need is sent once, and its answer is decoded once.
 
 use super::answer::{Answer, ProbeError};
 use super::exchange::Exchange;
 use super::request::ProbeRequest;
+use super::traffic::Traffic;
 use crate::model::{InstanceId, Parse};
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use tokio::sync::OnceCell;
 
-/// The requests in flight. A question that needs the same answer meanwhile waits for it; a later one is sent anew.
-///
-/// Only for requests that change nothing, and not during changes: an answer may be as old as the first of its questions.
-#[derive(Default)]
-pub(super) struct SharedAnswers(Mutex<Vec<Arc<SharedRequest>>>);
+/// How many values the kept answers may have together: three lists of 200,000 partitions. Further answers are shared only
+/// by the questions that wait for them.
+const MOST_KEPT: usize = 8_000_000;
 
-struct SharedRequest {
-    instance: InstanceId,
+/// Only for requests that change nothing, and not across changes: an answer is as old as the first of its questions.
+#[derive(Default)]
+pub(super) struct SharedAnswers(Mutex<LookRecord>);
+
+#[derive(Default)]
+struct LookRecord {
+    requests: BTreeMap<InstanceId, Vec<Arc<SharedRequest>>>,
+    /// The values in the answers that are kept.
+    kept: usize,
+    /// Instances that were still silent when another one answered.
+    late: BTreeSet<InstanceId>,
+}
+
+pub(super) struct SharedRequest {
     request: ProbeRequest,
     parse: Parse,
     within: Duration,
+    pub(super) traffic: Arc<Traffic>,
     answer: OnceCell<Result<Answer, ProbeError>>,
 }
 
 impl SharedAnswers {
-    /// Sends the request, unless it is on its way already.
-    pub(super) async fn answer(&self, exchange: &Exchange<'_>, request: &ProbeRequest) -> Result<Answer, ProbeError> {
-        let shared = self.request(exchange, request);
-        let answer = shared.answer.get_or_init(|| exchange.answer(request)).await.clone();
-        self.requests().retain(|other| !Arc::ptr_eq(other, &shared));
-        answer
-    }
-
-    fn request(&self, exchange: &Exchange<'_>, request: &ProbeRequest) -> Arc<SharedRequest> {
+    /// This request as the look knows it. One with a shorter time limit does not stand for it.
+    pub(super) fn request(&self, exchange: &Exchange<'_>, request: &ProbeRequest) -> Arc<SharedRequest> {
         let Exchange { target, parse, within, .. } = *exchange;
-        let mut requests = self.requests();
-        let is_same = |other: &&Arc<SharedRequest>| {
-            other.instance == target.instance.id
-                && other.request == *request
-                && (other.parse, other.within) == (parse, within)
-        };
+        let mut record = self.record();
+        let requests = record.requests.entry(target.instance.id.clone()).or_default();
+        let is_same =
+            |other: &&Arc<SharedRequest>| other.request == *request && other.parse == parse && other.within >= within;
         if let Some(known) = requests.iter().find(is_same) {
             return Arc::clone(known);
         }
-        let (instance, request) = (target.instance.id.clone(), request.clone());
-        let new = Arc::new(SharedRequest { instance, request, parse, within, answer: OnceCell::new() });
+        let request = request.clone();
+        let new = Arc::new(SharedRequest { request, parse, within, traffic: Arc::default(), answer: OnceCell::new() });
         requests.push(Arc::clone(&new));
         new
     }
 
-    fn requests(&self) -> MutexGuard<'_, Vec<Arc<SharedRequest>>> {
+    /// Sends the request, unless it is on its way or answered.
+    pub(super) async fn answer(
+        &self,
+        exchange: &Exchange<'_>,
+        shared: &Arc<SharedRequest>,
+    ) -> Result<Answer, ProbeError> {
+        let fetch = || async {
+            let exchange = Exchange { within: shared.within, ..*exchange };
+            let answer = exchange.answer(&shared.request, &shared.traffic).await;
+            let size = answer.as_ref().map_or(0, |answer| answer.size);
+            let mut record = self.record();
+            if record.kept + size <= MOST_KEPT {
+                record.kept += size;
+            } else if let Some(requests) = record.requests.get_mut(&exchange.target.instance.id) {
+                requests.retain(|other| !Arc::ptr_eq(other, shared));
+            }
+            answer
+        };
+        shared.answer.get_or_init(fetch).await.clone()
+    }
+
+    pub(super) fn note_late(&self, instance: &InstanceId) {
+        self.record().late.insert(instance.clone());
+    }
+
+    pub(super) fn is_late(&self, instance: &InstanceId) -> bool {
+        self.record().late.contains(instance)
+    }
+
+    fn record(&self) -> MutexGuard<'_, LookRecord> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

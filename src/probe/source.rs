@@ -7,18 +7,20 @@ use super::given::GivenAnswers;
 use super::request::ProbeRequest;
 use super::shared_answers::SharedAnswers;
 use super::target::ProbedInstance;
+use super::traffic::TrafficWatch;
 use crate::desired::Platform;
 use crate::inventory::Verdict;
-use crate::model::Probe;
+use crate::model::{InstanceId, Probe};
 use std::sync::Arc;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 /// The running services, or a test case of a module.
+#[derive(Clone)]
 pub(super) enum ProbeSource {
     Network {
         dial: Arc<dyn Dial>,
         /// Answers that several questions of one look need.
-        shared: Option<SharedAnswers>,
+        shared: Option<Arc<SharedAnswers>>,
     },
     Case(Arc<GivenAnswers>),
 }
@@ -27,11 +29,32 @@ impl ProbeSource {
     /// The same source for one look, in which questions share answers.
     pub(super) fn for_one_look(&self) -> Self {
         match self {
-            Self::Network { dial, .. } => {
-                Self::Network { dial: Arc::clone(dial), shared: Some(SharedAnswers::default()) }
-            }
+            Self::Network { dial, .. } => Self::Network { dial: Arc::clone(dial), shared: Some(Arc::default()) },
             Self::Case(given) => Self::Case(Arc::clone(given)),
         }
+    }
+
+    /// The same source, with a look of its own unless it has one.
+    pub(super) fn within_a_look(&self) -> Self {
+        if self.look().is_some() { self.clone() } else { self.for_one_look() }
+    }
+
+    fn look(&self) -> Option<&SharedAnswers> {
+        match self {
+            Self::Network { shared, .. } => shared.as_deref(),
+            Self::Case(_) => None,
+        }
+    }
+
+    /// Notes that another instance has answered in place of this one. The further questions of a look do not wait for it.
+    pub(super) fn note_late(&self, instance: &InstanceId) {
+        if let Some(look) = self.look() {
+            look.note_late(instance);
+        }
+    }
+
+    pub(super) fn is_late(&self, instance: &InstanceId) -> bool {
+        self.look().is_some_and(|look| look.is_late(instance))
     }
 
     pub(super) async fn answer(
@@ -40,14 +63,17 @@ impl ProbeSource {
         target: ProbedInstance<'_>,
         probe: &Probe,
         request: &ProbeRequest,
+        watch: &TrafficWatch,
     ) -> Result<Answer, ProbeError> {
         match self {
             Self::Network { dial, shared } => {
                 let exchange = Exchange { platform, dial: &**dial, target, parse: probe.parse, within: probe.timeout };
-                match shared.as_ref().filter(|_| ProbeRequest::only_reads(probe)) {
-                    Some(shared) => shared.answer(&exchange, request).await,
-                    None => exchange.answer(request).await,
-                }
+                let Some(look) = shared.as_ref().filter(|_| ProbeRequest::only_reads(probe)) else {
+                    return exchange.answer(request, watch.get_or_init(Arc::default)).await;
+                };
+                let request = look.request(&exchange, request);
+                watch.get_or_init(|| Arc::clone(&request.traffic));
+                look.answer(&exchange, &request).await
             }
             Self::Case(given) => given.answer(target.instance, request, probe.parse),
         }

@@ -5,9 +5,11 @@ use crate::host::{Question, Services};
 use crate::inventory::{Inventory, Observation, ProcessObservation, Verdict};
 use crate::model::{InstanceId, SafetyRule};
 use crate::plan::PhaseRule;
-use futures::StreamExt as _;
+use futures::future::join_all;
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::time::Duration;
+use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep, timeout_at};
 
 /// How many questions are asked at the same time.
@@ -20,6 +22,41 @@ const WITHIN: Duration = Duration::from_secs(20);
 /// The pause before a rule that does not hold is checked again, since a request can get lost.
 const PAUSE: Duration = Duration::from_millis(500);
 
+/// One check of many rules. A rule often needs the same answer for every instance, so all questions share one look, and
+/// those that are asked again share a second one.
+struct RuleCheck<'a> {
+    services: &'a dyn Services,
+    looks: [Option<Arc<dyn Services>>; 2],
+    deadline: Instant,
+    turns: Semaphore,
+}
+
+impl<'a> RuleCheck<'a> {
+    fn new(services: &'a dyn Services) -> Self {
+        let looks = [services.for_one_look(), services.for_one_look()];
+        Self { services, looks, deadline: Instant::now() + WITHIN, turns: Semaphore::new(AT_ONCE) }
+    }
+
+    /// `None`: there is no answer in time.
+    async fn ask(&self, question: Question) -> Option<Verdict> {
+        let first = self.ask_in(0, &question).await?;
+        if first.holds {
+            return Some(first);
+        }
+        sleep(PAUSE).await;
+        self.ask_in(1, &question).await
+    }
+
+    async fn ask_in(&self, look: usize, question: &Question) -> Option<Verdict> {
+        let services = self.looks[look].as_deref().unwrap_or(self.services);
+        let _turn = self.turns.acquire().await;
+        if Instant::now() >= self.deadline {
+            return None;
+        }
+        timeout_at(self.deadline, services.ask(question)).await.ok()
+    }
+}
+
 /// Checks the rules about these instances, and adds the answers to the inventory.
 pub async fn check_stop_rules(
     platform: &Platform,
@@ -27,18 +64,14 @@ pub async fn check_stop_rules(
     instances: &BTreeSet<InstanceId>,
     services: &dyn Services,
 ) {
-    let deadline = Instant::now() + WITHIN;
-    // A rule often asks the same of every instance.
-    let shared = services.for_one_look();
-    let services = shared.as_deref().unwrap_or(services);
+    let check = &RuleCheck::new(services);
     let wanted = instances.iter().filter_map(|id| platform.instance(id));
     let asks = wanted.flat_map(|one| rules(platform, one).iter().map(|rule| (&one.service, &one.id, &rule.name)));
     let answers = asks.map(|(service, id, rule)| async move {
         let question = Question::Safe { instance: id.clone(), rule: rule.clone() };
-        (service, id, rule, timeout_at(deadline, ask(services, &question)).await.ok())
+        (service, id, rule, check.ask(question).await)
     });
-    let mut answers = futures::stream::iter(answers).buffered(AT_ONCE);
-    while let Some((service, id, rule, verdict)) = answers.next().await {
+    for (service, id, rule, verdict) in join_all(answers).await {
         if let (Some(verdict), Some(seen)) = (verdict, inventory.services.get_mut(service)) {
             seen.safe.entry(id.clone()).or_default().insert(rule.clone(), verdict);
         }
@@ -51,24 +84,14 @@ fn rules<'a>(platform: &Platform, instance: &'a Instance) -> &'a [SafetyRule] {
     drain.map_or(&instance.module.safe_to_stop[..], |drain| &drain.rules[..])
 }
 
-async fn ask(services: &dyn Services, question: &Question) -> Verdict {
-    let first = services.ask(question).await;
-    if first.holds {
-        return first;
-    }
-    sleep(PAUSE).await;
-    services.ask(question).await
-}
-
 /// Checks the rules before the first phases of a plan, and adds the answers to the inventory.
 pub async fn check_phase_rules(inventory: &mut Inventory, asked: Vec<PhaseRule>, services: &dyn Services) {
-    let deadline = Instant::now() + WITHIN;
+    let check = &RuleCheck::new(services);
     let asks = asked.into_iter().map(|PhaseRule { service, phase, rule, members }| async move {
         let question = Question::Before { service: service.clone(), phase, rule: rule.clone(), members };
-        (service, rule, timeout_at(deadline, ask(services, &question)).await.ok())
+        (service, rule, check.ask(question).await)
     });
-    let mut answers = futures::stream::iter(asks).buffered(AT_ONCE);
-    while let Some((service, rule, verdict)) = answers.next().await {
+    for (service, rule, verdict) in join_all(asks).await {
         if let (Some(verdict), Some(seen)) = (verdict, inventory.services.get_mut(&service)) {
             seen.before.insert(rule, verdict);
         }

@@ -48,6 +48,7 @@ mod ids;
 mod import;
 mod import_circles;
 mod installs;
+mod large_clusters;
 mod large_rollouts;
 mod layout;
 mod leaving;

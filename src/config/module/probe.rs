@@ -257,7 +257,7 @@ pub enum ProbeKind {
         /// The words of the command, templates.
         command: Vec<Template>,
     },
-    /// A Metadata request of the Kafka protocol: `body` has brokers, controller and partitions.
+    /// A Metadata request of the Kafka protocol: `body` has brokers, controller, and partitions if a text names them.
     Kafka(Box<MetadataProbe>),
 }
 
@@ -271,6 +271,8 @@ pub enum ProbeOn {
     Any,
     /// Every instance of the service; each answer must satisfy the expression.
     Each,
+    /// The instance that became ready last in this run, or else as `Any`. Its answer counts as that of each instance.
+    Latest,
     /// Every instance of the service; one expression checks all answers, as the list `answers`.
     All,
     /// The instance for which `last` of `rolling` holds.
@@ -282,6 +284,7 @@ impl ProbeOn {
         ("self", Self::SelfInstance),
         ("any", Self::Any),
         ("each", Self::Each),
+        ("latest", Self::Latest),
         ("all", Self::All),
         ("leader", Self::Leader),
     ];

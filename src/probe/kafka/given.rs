@@ -30,7 +30,9 @@ pub(in super::super) fn given_body(metadata: &GivenMetadata, port: u16, extras: 
     let mut body = Map::new();
     body.insert("brokers".into(), metadata.brokers.iter().map(broker).collect());
     body.insert("controller".into(), metadata.controller.into());
-    body.insert("partitions".into(), metadata.partitions.iter().map(|one| partition(one, extras.spare)).collect());
+    if extras.partitions {
+        body.insert("partitions".into(), metadata.partitions.iter().map(|one| partition(one, extras.spare)).collect());
+    }
     let differences = if extras.change { json!([]) } else { json!(metadata.differences) };
     body.extend(extras.topics.as_ref().map(|_| ("topics".to_owned(), differences.clone())));
     body.extend(extras.acls.as_ref().map(|_| ("acls".to_owned(), differences)));

@@ -1,6 +1,7 @@
 //! `body.limits`: reads the limits that a broker and its topics have (since 1.1), and what stricter ones would delete.
 
 use super::configs::{BROKER, TOPIC, UNKNOWN_TOPIC, count, text};
+use super::metadata::{ClusterMetadata, PartitionRow};
 use super::offsets::{self, PartitionNumbers};
 use super::stricter::{
     BYTES, DeclaredLimits, MINIMUM, POLICY, StricterLimit, TIME, ValueInForce, ValuesInForce, WHOLE_TOPIC,
@@ -28,11 +29,11 @@ const BROKER_TIMES: [(&str, i64); 3] =
 const BROKER_LIMITS: [(&str, &str); 3] =
     [("log.retention.bytes", BYTES), ("log.cleanup.policy", POLICY), (MINIMUM, MINIMUM)];
 
+/// The stricter limits, and the partitions of the topics that were compared.
 pub(super) async fn exchange(
     stream: &mut dyn Stream,
     declared: &DeclaredLimits,
-    metadata: &Value,
-) -> Result<Value, ProbeError> {
+) -> Result<(Value, Vec<PartitionRow>), ProbeError> {
     let id = declared.broker.to_string();
     let keys: Vec<&str> =
         BROKER_TIMES.map(|(key, _)| key).into_iter().chain(BROKER_LIMITS.map(|(key, _)| key)).collect();
@@ -40,25 +41,29 @@ pub(super) async fn exchange(
     let broker = by_topic_names(&broker.ok_or_else(|| garbage("it does not answer for the broker of the request"))?);
 
     // Most plans change no default, and need not read thousands of topics.
-    let needs_all = !declared.of_broker(&broker, &BTreeMap::new()).is_empty();
-    let names = partitions(metadata).map(|(topic, _, _)| topic).filter(|name| needs_all || declared.limits_topic(name));
-    let names: Vec<&str> = names.collect::<BTreeSet<_>>().into_iter().collect();
+    let partitions = if declared.of_broker(&broker, &BTreeMap::new()).is_empty() {
+        ClusterMetadata::fetch_partitions(stream, &declared.limited_topics()).await?
+    } else {
+        ClusterMetadata::fetch(stream).await?.partitions
+    };
+    let names: BTreeSet<&str> = partitions.iter().map(|row| row.id.topic.as_str()).collect();
+    let names: Vec<&str> = names.into_iter().collect();
     let topics = describe(stream, TOPIC, &names, &[TIME, BYTES, POLICY, MINIMUM]).await?;
 
     let mut rows = [declared.of_broker(&broker, &topics), declared.of_topics(&topics)].concat();
     for row in &mut rows {
-        measure(stream, row, metadata, declared.broker).await;
+        measure(stream, row, &partitions, declared.broker).await;
     }
-    Ok(json!(rows))
+    Ok((json!(rows), partitions))
 }
 
 /// Adds what a limit would delete. The limit is stricter also if the broker does not tell that.
-async fn measure(stream: &mut dyn Stream, row: &mut StricterLimit, metadata: &Value, broker: i32) {
+async fn measure(stream: &mut dyn Stream, row: &mut StricterLimit, partitions: &[PartitionRow], broker: i32) {
     let topics: BTreeSet<&str> = row.topics.iter().map(String::as_str).collect();
     let mut led = PartitionNumbers::new();
-    for (topic, number, _) in partitions(metadata).filter(|(_, _, leader)| *leader == broker) {
-        if topics.contains(topic) {
-            led.entry(topic).or_default().push(number);
+    for PartitionRow { id, leader, .. } in partitions {
+        if *leader == broker && topics.contains(id.topic.as_str()) {
+            led.entry(id.topic.as_str()).or_default().push(id.number);
         }
     }
     match (row.setting, row.to.trim().parse::<i64>()) {
@@ -71,13 +76,6 @@ async fn measure(stream: &mut dyn Stream, row: &mut StricterLimit, metadata: &Va
         (WHOLE_TOPIC, _) => row.messages = offsets::messages_before(stream, &led, None).await.ok(),
         _ => {}
     }
-}
-
-/// The topic, the number and the leader of each partition.
-fn partitions(metadata: &Value) -> impl Iterator<Item = (&str, i32, i32)> {
-    let number = |row: &Value, name: &str| i32::try_from(row.get(name)?.as_i64()?).ok();
-    let rows = metadata.get("partitions").and_then(Value::as_array).into_iter().flatten();
-    rows.filter_map(move |row| Some((row.get("topic")?.as_str()?, number(row, "partition")?, number(row, "leader")?)))
 }
 
 /// The values of a broker, by the names that they have in topics.

@@ -5,7 +5,9 @@ use super::admin::{self, LIST_REASSIGNMENTS, NodeKind, Reassignments, UNREGISTER
 use super::metadata::{ClusterMetadata, PartitionRow};
 use super::newest_version;
 use super::peers::BrokerPeers;
-use super::placement::{BrokerId, MoveObstacle, MovePlan, PartitionId, PartitionMove, PlacedPartition, PlacementGoal};
+use super::placement::{
+    BrokerId, MOST_MOVING, MoveObstacle, MovePlan, PartitionId, PartitionMove, PlacedPartition, PlacementGoal,
+};
 use super::throttles::{RateChange, TopicThrottles, change_rates};
 use crate::probe::answer::ProbeError;
 use crate::remote::Stream;
@@ -138,6 +140,10 @@ pub(super) async fn exchange(
     }
     // In this order a move that ends in between still counts as running.
     let running = admin::reassignments(stream).await?;
+    // A drain writes this every second. In a large cluster, planning a few more moves is not worth reading all partitions.
+    if change && matches!(declared.vacate, Vacated::Leaving(_)) && running.len() > MOST_MOVING / 2 {
+        return Ok(json!({"moving": running.len(), "waiting": 0, "planned": [], "stuck": [], "shrinking": []}));
+    }
     let cluster = ClusterMetadata::fetch(stream).await?;
     let survey = MoveSurvey::new(declared, &cluster, &running);
     let plan = survey.plan();
@@ -181,7 +187,7 @@ impl MoveRound<'_> {
             return Ok(batch);
         }
         // The broker shows the new throttles, so it also knows all that the controller did before.
-        if self.was_outdated(&ClusterMetadata::fetch(stream).await?) {
+        if is_outdated(stream, &batch).await? {
             return Ok(Vec::new());
         }
         let targets: Vec<_> = batch.iter().map(|one| (&one.partition.id, Some(&one.to[..]))).collect();
@@ -203,14 +209,16 @@ impl MoveRound<'_> {
         let results = change_rates(self.peers, brokers, RateChange::Set(self.rate)).await;
         results.into_iter().filter(|(id, _)| receivers.contains(id)).try_for_each(|(_, result)| result.map(drop))
     }
+}
 
-    /// Whether the plan was made from replicas that have changed. A broker that has not heard of the end of a move lists
-    /// the old and the new replicas, and a plan from those would add a copy.
-    fn was_outdated(&self, now: &ClusterMetadata) -> bool {
-        let at_rest = self.cluster.partitions.iter().filter(|row| !self.running.contains_key(&row.id));
-        let before: BTreeMap<_, _> = at_rest.map(|row| (&row.id, &row.replicas)).collect();
-        now.partitions.iter().any(|row| before.get(&row.id).is_some_and(|replicas| **replicas != row.replicas))
-    }
+/// Whether a batch was planned from replicas that have changed. A broker that has not heard of the end of a move lists the
+/// old and the new replicas, and a plan from those would add a copy.
+async fn is_outdated(stream: &mut dyn Stream, batch: &[&PartitionMove<'_>]) -> Result<bool, ProbeError> {
+    let before: BTreeMap<_, _> = batch.iter().map(|one| (&one.partition.id, &one.partition.replicas)).collect();
+    let mut topics: Vec<&str> = before.keys().map(|id| id.topic.as_str()).collect();
+    topics.dedup();
+    let now = ClusterMetadata::fetch_partitions(stream, &topics).await?;
+    Ok(now.iter().any(|row| before.get(&row.id).is_some_and(|replicas| **replicas != row.replicas)))
 }
 
 #[cfg(test)]

@@ -134,7 +134,8 @@ impl<'a> MovePlan<'a> {
 /// What a taker has in a draft.
 #[derive(Default)]
 struct BrokerShare<'a> {
-    /// Its partitions, in an order that mixes the topics: a hash, and the index.
+    copies: usize,
+    /// Its partitions, in an order that mixes the topics: a hash, and the index. Only balancing needs this and the rest.
     partitions: BTreeSet<(u64, usize)>,
     by_topic: BTreeMap<&'a str, isize>,
     /// The partitions that prefer it as their leader.
@@ -177,6 +178,10 @@ impl<'a> PlacementDraft<'a> {
         for (brokers, change) in [(&self.replicas[index], -1), (&replicas, 1)] {
             for (position, broker) in brokers.iter().enumerate() {
                 let Some(share) = self.shares.get_mut(broker) else { continue };
+                share.copies = share.copies.saturating_add_signed(change);
+                if !self.goal.balance {
+                    continue;
+                }
                 if change > 0 {
                     share.partitions.insert(key);
                 } else {
@@ -206,7 +211,7 @@ impl<'a> PlacementDraft<'a> {
     }
 
     fn load(&self, broker: BrokerId) -> usize {
-        self.shares.get(&broker).map_or(0, |share| share.partitions.len())
+        self.shares.get(&broker).map_or(0, |share| share.copies)
     }
 
     fn copies_of_topic(&self, broker: BrokerId, index: usize) -> isize {

@@ -2,11 +2,12 @@
 //! Each topic may have its own minimum, so the values of all topics are read; any broker knows them.
 
 use super::configs::{count, text};
+use super::metadata::{PartitionRow, TopicMinimums};
 use super::{AnswerBytes, framed, newest_version, send_request};
 use crate::probe::answer::ProbeError;
 use crate::remote::Stream;
 use serde_json::Value;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 /// The number of the request.
 const DESCRIBE_CONFIGS: i16 = 32;
@@ -16,31 +17,22 @@ const TOPIC: i8 = 2;
 
 const MINIMUM: &str = "min.insync.replicas";
 
-/// Adds `spare` to the partitions of a metadata answer. It is missing where the topic's minimum is not known.
-pub(super) async fn add(stream: &mut dyn Stream, body: &mut Value, apis: &Value) -> Result<(), ProbeError> {
-    let Some(partitions) = body.get_mut("partitions").and_then(Value::as_array_mut) else { return Ok(()) };
-    let names = partitions.iter().filter_map(|row| row.get("topic")?.as_str().map(str::to_owned));
-    let topics: BTreeSet<String> = names.collect();
+/// The minimums of the topics of these partitions.
+pub(super) async fn minimums(
+    stream: &mut dyn Stream,
+    partitions: &[PartitionRow],
+    apis: &Value,
+) -> Result<TopicMinimums, ProbeError> {
+    let topics: BTreeSet<&str> = partitions.iter().map(|row| row.id.topic.as_str()).collect();
     if topics.is_empty() {
-        return Ok(());
+        return Ok(TopicMinimums::new());
     }
     let has_synonyms = newest_version(apis, DESCRIBE_CONFIGS).is_some_and(|newest| newest > 0);
-    let answer = send_request(stream, &read_request(&topics, has_synonyms)?).await?;
-    let minimums = read_minimums(&answer, has_synonyms)?;
-    for row in partitions {
-        let topic = row.get("topic").and_then(Value::as_str);
-        let copies = row.get("replicas").and_then(Value::as_array).and_then(|all| i64::try_from(all.len()).ok());
-        if let (Some(minimum), Some(copies)) = (topic.and_then(|topic| minimums.get(topic)), copies)
-            && let Some(row) = row.as_object_mut()
-        {
-            row.insert("spare".to_owned(), (copies - minimum).into());
-        }
-    }
-    Ok(())
+    read_minimums(&send_request(stream, &read_request(&topics, has_synonyms)?).await?, has_synonyms)
 }
 
 /// `DescribeConfigs`: one value of each topic. Brokers before 1.1 know only version 0, and those from 4.0 on do not.
-fn read_request(topics: &BTreeSet<String>, has_synonyms: bool) -> Result<Vec<u8>, ProbeError> {
+fn read_request(topics: &BTreeSet<&str>, has_synonyms: bool) -> Result<Vec<u8>, ProbeError> {
     let mut says = count(topics.len())?.to_be_bytes().to_vec();
     for topic in topics {
         says.extend(TOPIC.to_be_bytes());
@@ -55,10 +47,10 @@ fn read_request(topics: &BTreeSet<String>, has_synonyms: bool) -> Result<Vec<u8>
 }
 
 /// The minimum of each topic. A topic that was just deleted has an error instead.
-fn read_minimums(bytes: &[u8], has_synonyms: bool) -> Result<BTreeMap<String, i64>, ProbeError> {
+fn read_minimums(bytes: &[u8], has_synonyms: bool) -> Result<TopicMinimums, ProbeError> {
     let mut bytes = AnswerBytes::of_answer(bytes)?;
     let _throttle_time = bytes.int32()?;
-    let mut minimums = BTreeMap::new();
+    let mut minimums = TopicMinimums::new();
     bytes.array(|bytes| {
         let (code, _why) = (bytes.int16()?, bytes.text()?);
         let (_kind, topic) = (bytes.int8()?, bytes.text()?);
@@ -80,10 +72,11 @@ fn read_minimums(bytes: &[u8], has_synonyms: bool) -> Result<BTreeMap<String, i6
 
 #[cfg(test)]
 mod tests {
-    use super::{MINIMUM, add};
+    use super::{MINIMUM, PartitionRow, TopicMinimums, minimums};
     use crate::probe::kafka::CORRELATION;
     use crate::probe::kafka::configs::text;
-    use serde_json::{Value, json};
+    use crate::probe::kafka::placement::PartitionId;
+    use serde_json::json;
     use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
     /// What a broker says of topics: an error, and the value.
@@ -107,8 +100,8 @@ mod tests {
         bytes
     }
 
-    /// The partitions when a broker answers this; it is asked once.
-    async fn added(partitions: Value, answer: Vec<u8>) -> (Result<Value, String>, Vec<u8>) {
+    /// The minimums for partitions of these topics when a broker answers this, and the one request that it gets.
+    async fn read(topics: &[&str], answer: Vec<u8>) -> (Result<TopicMinimums, String>, Vec<u8>) {
         let (mut ours, mut theirs) = tokio::io::duplex(1 << 16);
         let broker = tokio::spawn(async move {
             let mut request = vec![0; usize::try_from(theirs.read_i32().await.unwrap()).unwrap()];
@@ -117,19 +110,19 @@ mod tests {
             theirs.write_all(&answer).await.unwrap();
             request
         });
-        let mut body = json!({ "partitions": partitions });
-        let done = add(&mut ours, &mut body, &json!({"32": 4})).await.map(|()| body["partitions"].clone());
+        let row = |topic: &&str| {
+            let id = PartitionId { topic: (*topic).to_owned(), number: 0 };
+            PartitionRow { id, leader: 1, replicas: vec![1], in_sync: vec![1], error: 0 }
+        };
+        let done = minimums(&mut ours, &topics.iter().map(row).collect::<Vec<_>>(), &json!({"32": 4})).await;
         (done.map_err(|why| why.to_string()), broker.await.unwrap())
     }
 
     #[tokio::test]
-    async fn each_partition_has_a_number_of_spare_replicas() {
-        let rows = json!([
-            {"topic": "a", "replicas": [1, 2, 3]}, {"topic": "a", "replicas": [1]}, {"topic": "b", "replicas": [1, 2]}, {"topic": "gone", "replicas": [1]},
-        ]);
-        let (done, request) = added(rows, says(&[("a", 0, "2"), ("b", 0, "2"), ("gone", 3, "")])).await;
-        let spare: Vec<Value> = done.unwrap().as_array().unwrap().iter().map(|row| row["spare"].clone()).collect();
-        assert_eq!(spare, [json!(1), json!(-1), json!(0), Value::Null]);
+    async fn each_topic_that_exists_has_a_minimum() {
+        let answer = says(&[("a", 0, "2"), ("b", 0, "1"), ("gone", 3, "")]);
+        let (done, request) = read(&["a", "a", "b", "gone"], answer).await;
+        assert_eq!(done.unwrap(), [("a".to_owned(), 2), ("b".to_owned(), 1)].into());
         assert_eq!(request[..4], [0, 32, 0, 1], "DescribeConfigs, version 1");
         assert_eq!(
             request.windows(MINIMUM.len()).filter(|part| *part == MINIMUM.as_bytes()).count(),
@@ -140,12 +133,11 @@ mod tests {
 
     #[tokio::test]
     async fn truncated_answers_are_errors_and_an_invalid_minimum_is_ignored() {
-        let rows = json!([{"topic": "a", "replicas": [1]}]);
         let whole = says(&[("a", 0, "2")]);
         for cut in 0..whole.len() {
-            assert!(added(rows.clone(), whole[..cut].to_vec()).await.0.is_err(), "cut at {cut}");
+            assert!(read(&["a"], whole[..cut].to_vec()).await.0.is_err(), "cut at {cut}");
         }
-        let (done, _) = added(rows, says(&[("a", 0, "many")])).await;
-        assert_eq!(done.unwrap()[0].get("spare"), None);
+        let (done, _) = read(&["a"], says(&[("a", 0, "many")])).await;
+        assert!(done.unwrap().is_empty());
     }
 }

@@ -63,9 +63,9 @@ pub(super) struct StricterLimit {
 
 impl DeclaredLimits {
     /// The topics whose values have to be read, unless all are: those that declare a limit.
-    pub(super) fn limits_topic(&self, name: &str) -> bool {
+    pub(super) fn limited_topics(&self) -> Vec<&str> {
         let has_limit = |topic: &TopicLimits| [TIME, BYTES, POLICY].iter().any(|key| topic.settings.contains_key(*key));
-        self.topic(name).is_some_and(|topic| topic.delete || has_limit(topic))
+        self.topics.iter().filter(|topic| topic.delete || has_limit(topic)).map(|topic| topic.name.as_str()).collect()
     }
 
     /// The stricter defaults of a broker, each with those of `topics` that follow it.

@@ -2,7 +2,8 @@
 
 use super::super::answer::ProbeError;
 use super::configs::{ConfigChanges, Entries, TOPIC, alter, count, describe, text};
-use super::{AnswerBytes, framed, metadata_request, read_metadata, send_request};
+use super::metadata::{ClusterMetadata, PartitionRow};
+use super::{AnswerBytes, framed, send_request};
 use crate::remote::Stream;
 use serde::Deserialize;
 use serde_json::{Map, Value};
@@ -62,14 +63,12 @@ pub(super) async fn exchange(
     stream: &mut dyn Stream,
     declared: &DeclaredTopics,
     change: bool,
-    metadata: &Value,
 ) -> Result<Value, ProbeError> {
-    let mut differences = declared.differences(stream, metadata).await?;
+    let mut differences = declared.differences(stream).await?;
     if change && !differences.is_empty() {
         declared.remove(stream, &differences).await?;
         for _ in 0..READS {
-            let metadata = read_metadata(&send_request(stream, &metadata_request()).await?)?;
-            differences = declared.differences(stream, &metadata).await?;
+            differences = declared.differences(stream).await?;
             if differences.is_empty() {
                 break;
             }
@@ -80,12 +79,10 @@ pub(super) async fn exchange(
 }
 
 impl DeclaredTopics {
-    async fn differences(
-        &self,
-        stream: &mut dyn Stream,
-        metadata: &Value,
-    ) -> Result<Vec<TopicDifference<'_>>, ProbeError> {
-        let partitions = partitions(metadata);
+    async fn differences(&self, stream: &mut dyn Stream) -> Result<Vec<TopicDifference<'_>>, ProbeError> {
+        let names: Vec<&str> = self.topics.iter().map(|topic| topic.name.as_str()).collect();
+        let rows = ClusterMetadata::fetch_partitions(stream, &names).await?;
+        let partitions = partitions(&rows);
         let is_there = |topic: &&DeclaredTopic| partitions.contains_key(topic.name.as_str());
         let with_settings =
             self.topics.iter().filter(is_there).filter(|topic| !topic.delete && !topic.settings.is_empty());
@@ -188,12 +185,10 @@ fn accepted(bytes: &[u8], topic: &str, done: i16) -> Result<(), ProbeError> {
 }
 
 /// The number of partitions of each topic.
-fn partitions(metadata: &Value) -> BTreeMap<&str, i32> {
+fn partitions(rows: &[PartitionRow]) -> BTreeMap<&str, i32> {
     let mut partitions: BTreeMap<&str, i32> = BTreeMap::new();
-    for row in metadata.get("partitions").and_then(Value::as_array).into_iter().flatten() {
-        let Some(topic) = row.get("topic").and_then(Value::as_str) else { continue };
-        let is_partition = row.get("partition").and_then(Value::as_i64).is_some_and(|number| number >= 0);
-        *partitions.entry(topic).or_default() += i32::from(is_partition);
+    for row in rows {
+        *partitions.entry(&row.id.topic).or_default() += i32::from(row.id.number >= 0);
     }
     partitions
 }
@@ -233,14 +228,17 @@ impl TopicDifference<'_> {
 
 #[cfg(test)]
 mod tests {
-    use super::{DeclaredTopics, partitions, partitions_request};
+    use super::{DeclaredTopics, PartitionRow, partitions, partitions_request};
+    use crate::probe::kafka::placement::PartitionId;
     use serde_json::json;
 
     #[test]
     fn partitions_are_counted_by_topic() {
-        let row = |topic: &str, partition: i32| json!({ "topic": topic, "partition": partition });
-        let metadata = json!({ "partitions": [row("a", 0), row("b", -1), row("a", 1)] });
-        assert_eq!(partitions(&metadata), [("a", 2), ("b", 0)].into());
+        let row = |topic: &str, number: i32| {
+            let id = PartitionId { topic: topic.to_owned(), number };
+            PartitionRow { id, leader: -1, replicas: Vec::new(), in_sync: Vec::new(), error: 0 }
+        };
+        assert_eq!(partitions(&[row("a", 0), row("b", -1), row("a", 1)]), [("a", 2), ("b", 0)].into());
     }
 
     #[test]

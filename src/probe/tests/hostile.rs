@@ -24,13 +24,16 @@ fn refused_because(verdict: &Verdict, why: &str) {
 }
 
 /// A server that sends a start and then more of the same for ever.
-async fn endless(start: &'static str, more: &'static str) -> u16 {
-    serve(move |mut stream| async move {
-        read_some(&mut stream).await?;
-        stream.write_all(start.as_bytes()).await?;
-        let more = more.repeat(4096);
-        loop {
-            stream.write_all(more.as_bytes()).await?;
+async fn endless(start: &'static str, more: &str) -> u16 {
+    let more = more.repeat(4096);
+    serve(move |mut stream| {
+        let more = more.clone();
+        async move {
+            read_some(&mut stream).await?;
+            stream.write_all(start.as_bytes()).await?;
+            loop {
+                stream.write_all(more.as_bytes()).await?;
+            }
         }
     })
     .await
@@ -113,9 +116,9 @@ async fn probes_do_not_follow_redirects() {
 async fn answers_in_another_protocol_are_reported() {
     let port = says(*b"\x15\x03\x01\x00\x02\x02\x1b[2J garbage\r\n\r\n").await;
     refused_because(&ready(get("status == 200"), port).await, "not an answer of this protocol");
-    refused_because(&ready(metadata(), port).await, "larger than 8388608 bytes");
+    refused_because(&ready(metadata(), port).await, "more than 64 MiB");
     let port = says(response("200 OK", "{}")).await;
-    refused_because(&ready(metadata(), port).await, "larger than 8388608 bytes");
+    refused_because(&ready(metadata(), port).await, "more than 64 MiB");
     let port = says([0, 0, 0, 4, 0, 0, 0, 0]).await;
     refused_because(&ready(metadata(), port).await, "the answer belongs to another request");
     let port = says([255; 64]).await;
@@ -125,11 +128,10 @@ async fn answers_in_another_protocol_are_reported() {
 #[tokio::test]
 async fn an_answer_without_end_is_cut() {
     let body = endless("HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\n\r\n", "data ").await;
-    refused_because(&ready(patient(get("status == 200")), body).await, "larger than 8388608 bytes");
-    let chunks =
-        endless("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n", "20\r\n0123456789abcdef0123456789abcdef\r\n")
-            .await;
-    refused_because(&ready(patient(get("status == 200")), chunks).await, "larger than 8388608 bytes");
+    refused_because(&ready(patient(get("status == 200")), body).await, "more than 64 MiB");
+    let chunk = format!("400\r\n{}\r\n", "x".repeat(0x400));
+    let chunks = endless("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n", &chunk).await;
+    refused_because(&ready(patient(get("status == 200")), chunks).await, "more than 64 MiB");
     let headers = endless("HTTP/1.1 200 OK\r\n", "X-A: b\r\n").await;
     refused_because(&ready(patient(get("status == 200")), headers).await, "not an answer of this protocol");
     let text = endless("", "state: good\n").await;

@@ -2,6 +2,7 @@
 
 mod collecting;
 mod hostile;
+mod large;
 mod scope;
 mod secured;
 mod settings;

@@ -155,6 +155,7 @@ pub(super) fn probe(probe: &Probe) -> String {
         ProbeOn::SelfInstance => "this instance",
         ProbeOn::Any => "any instance",
         ProbeOn::Each => "each instance",
+        ProbeOn::Latest => "the instance that became ready last",
         ProbeOn::All => "all instances together",
         ProbeOn::Leader => "the leader",
     };

@@ -1,0 +1,40 @@
+//! Probes whose answer becomes a value or a line, and probes that write a value.
+
+use super::scope::ProbeScope;
+use crate::inventory::{Verdict, printable};
+use crate::model::{ProbeOn, ServiceSetting, StatusLine, ValueProbe};
+use serde_json::Value;
+
+/// Longest message about a setting, in characters.
+pub(super) const ERROR: usize = 700;
+
+/// Longest line of `status`, in characters.
+const STATUS_LINE: usize = 200;
+
+/// Sends a probe, and computes a value from its answer.
+pub(super) async fn ask(question: &ValueProbe, scope: &ProbeScope<'_>) -> Result<Value, String> {
+    let result = scope.judge_for(&question.probe, &question.value.0).await;
+    let context = result.context.filter(|_| result.verdict.holds).ok_or_else(|| result.verdict.says.clone())?;
+    let value = context.eval(&question.value.0);
+    value.map_err(|error| printable(&format!("{}; no value can be read from that: {error}", result.answer_text), ERROR))
+}
+
+pub(super) async fn write(setting: &ServiceSetting, mut scope: ProbeScope<'_>, value: &Value) -> Result<(), String> {
+    scope.names.insert("value".to_owned(), value.clone());
+    holds_or_error(scope.verdict(&setting.write).await)
+}
+
+pub(super) fn holds_or_error(verdict: Verdict) -> Result<(), String> {
+    if verdict.holds { Ok(()) } else { Err(verdict.says) }
+}
+
+pub(super) async fn status_line(scope: &ProbeScope<'_>, line: &StatusLine) -> String {
+    let result = scope.judge_for(&line.probe, &line.show.0).await;
+    // A line over all members is shown even if some of them did not answer.
+    let is_shown = result.verdict.holds || line.probe.on == ProbeOn::All;
+    let text = match result.context.filter(|_| is_shown) {
+        Some(context) => context.render(&line.show.0).map_err(|error| format!("{}; {error}", result.answer_text)),
+        None => Err(result.verdict.says),
+    };
+    printable(text.unwrap_or_else(|why| why).trim(), STATUS_LINE)
+}

@@ -9,8 +9,8 @@ use brokers::{BrokerClient, SeenPartition, copies_on, new_copies};
 use std::fs;
 use std::time::Duration;
 
-/// The copies on the broker that leaves. More than three batches, so that each killed run has begun its own.
-const COPIES: usize = 480;
+/// The copies on the broker that leaves.
+const COPIES: usize = 3000;
 
 const CLUSTER: &str = r#"
 cluster "{cluster}" { user "es_cluster"; supervisor "supervisord"; }
@@ -50,9 +50,9 @@ fn run_job(lab: &Lab, name: &str) {
 /// Starts esapply, and kills it when the partitions are as described.
 fn kill_apply_when(lab: &Lab, what: &str, holds: impl Fn(&[SeenPartition]) -> bool) {
     let mut apply = lab.command("esapply", &["--yes"]).spawn().expect("esapply");
-    until(what, Duration::from_mins(20), || {
+    BrokerClient(lab).await_until(what, |all| {
         assert!(alive(apply.id()), "esapply ended before {what}");
-        holds(&BrokerClient(lab).partitions())
+        holds(all)
     });
     signal(apply.id(), "KILL");
     apply.wait().expect("gone");
@@ -71,7 +71,7 @@ fn lose_host(lab: &Lab, number: i32, role: &str) {
 }
 
 #[test]
-#[ignore = "hundreds of partitions move twice, and an upgrade follows"]
+#[ignore = "thousands of partitions move twice, and an upgrade follows"]
 fn a_broker_joins_and_leaves_under_a_writer_while_esapply_is_killed() {
     let (heap, partitions) = (256 + COPIES / 8, COPIES * 4 / 3);
     let settings = format!("heap \"{heap}m\"; metadata \"kraft\"; topic \"bulk\" partitions={partitions}");
@@ -98,6 +98,7 @@ fn a_broker_joins_and_leaves_under_a_writer_while_esapply_is_killed() {
         let most = (waiting(&kafka.partitions()) - 1).min(COPIES * quarters / 4);
         kill_apply_when(&lab, "further moves", |all| waiting(all) <= most);
     }
+    assert!(copies_on(&kafka.partitions(), 4) > 0, "the last run has work left");
     assert_ne!(kafka.throttles(), [""; 0], "the killed run has left its throttles");
     converge(&lab);
     load.finish();
@@ -108,7 +109,9 @@ fn a_broker_joins_and_leaves_under_a_writer_while_esapply_is_killed() {
     lab.edit("kafka \"3.9.2\"", "kafka \"4.4.0\"");
     converge(&lab);
     assert_eq!(kafka.registered("brokers"), [1, 2, 3]);
+    assert!(kafka.metadata_version().starts_with("3.9-"));
     run_job(&lab, "finalize");
+    assert!(kafka.metadata_version().starts_with("4."));
 }
 
 #[test]

@@ -47,9 +47,21 @@ impl BrokerClient<'_> {
         serde_json::from_str(&self.script(&["list"])).expect("partitions")
     }
 
+    /// Waits until a condition holds for the list of partitions. A look at thousands of them keeps a processor busy, so
+    /// there is a pause after each.
+    pub fn await_until(&self, what: &str, holds: impl Fn(&[SeenPartition]) -> bool) {
+        until(what, Duration::from_mins(20), || {
+            let is_met = holds(&self.partitions());
+            if !is_met {
+                std::thread::park_timeout(Duration::from_secs(1));
+            }
+            is_met
+        });
+    }
+
     /// Waits until a condition holds for all partitions.
     pub fn await_all(&self, what: &str, holds: impl Fn(&SeenPartition) -> bool) {
-        until(what, Duration::from_mins(10), || self.partitions().iter().all(&holds));
+        self.await_until(what, |all| all.iter().all(&holds));
     }
 
     /// Writes one message of this size into each partition of a topic.
@@ -103,6 +115,14 @@ impl BrokerClient<'_> {
         let text = describe("brokers") + &describe("topics");
         let settings = text.lines().filter_map(|line| line.split_whitespace().next());
         settings.filter(|setting| setting.contains(".throttled.")).map(str::to_owned).collect()
+    }
+
+    /// The version of the metadata that the cluster has finalized, such as `3.9-IV0`.
+    pub fn metadata_version(&self) -> String {
+        let text = self.tool("org.apache.kafka.tools.FeatureCommand", "{servers} describe");
+        let line = text.lines().find(|line| line.contains("metadata.version")).expect(&text);
+        let mut words = line.split_whitespace().skip_while(|word| *word != "FinalizedVersionLevel:");
+        words.nth(1).expect(line).to_owned()
     }
 
     /// The ids of the registered brokers, also of those that are down, or of the registered controllers. From 4.0 on.

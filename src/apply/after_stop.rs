@@ -1,11 +1,12 @@
-//! Tells a service that a removed instance has stopped, so that it can forget it.
+//! Tells a service that a removed instance gives up its vote, and that it has stopped, so that the service can forget it.
 
 use super::events::EventKind;
 use super::run::Run;
-use super::step_error::StepError;
+use super::step_error::{Cause, StepError};
 use super::subject::EventSubject;
 use crate::desired::Instance;
 use crate::model::DrainSetting;
+use crate::plan::Step;
 use std::time::Duration;
 
 /// A service may need a moment to notice the stop.
@@ -13,6 +14,20 @@ const TRIES: u32 = 10;
 const PAUSE: Duration = Duration::from_secs(1);
 
 impl Run<'_> {
+    /// Writes the settings of `resign`. The others may have no majority without that, so a failure keeps the instance.
+    pub(crate) async fn resign(&self, step: &Step, instance: &Instance) -> Result<(), StepError> {
+        let (service, Some(drain)) = (&instance.service, &instance.module.drain) else { return Ok(()) };
+        for resign in instance.drain_settings(&drain.resign) {
+            let setting = &resign.setting;
+            let to = instance.drained_value(resign, &self.read_setting(&step.id, service, setting).await?);
+            let to = to.map_err(|error| StepError::new(Cause::Setting, format!("{setting} of {service}: {error}")))?;
+            if let Some(to) = to {
+                self.write_setting(&step.id, service, setting, &to).await?;
+            }
+        }
+        Ok(())
+    }
+
     /// Writes the settings of `after-stop`. The instance is gone either way, so a failure is a warning.
     pub(crate) async fn after_stop(&self, instance: &Instance) -> Result<(), StepError> {
         let Some(drain) = &instance.module.drain else { return Ok(()) };

@@ -9,6 +9,7 @@ mod compared_version;
 mod dispatcher;
 mod events;
 mod failure_report;
+mod faults;
 mod gate;
 mod gates_command;
 mod health_checks;

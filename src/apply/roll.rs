@@ -147,6 +147,9 @@ impl InstanceRoll<'_> {
             Action::Release => run.operate(&Op::Hold { host, instance, held: None }).await,
             Action::AwaitOthers { within } => self.await_others(*within).await,
             Action::CheckSafe => self.check_safe().await,
+            Action::BeforeStop if self.has(|action| matches!(action, Action::Withdraw)) => {
+                run.resign(self.step, &instance).await
+            }
             Action::BeforeStop => self.hooks(HookTime::BeforeStop).await,
             Action::Stop { within } => self.stop(&Op::Stop { host, instance, within: *within }).await,
             Action::StopUnsupervised { pid, started, within } => {

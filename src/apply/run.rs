@@ -82,6 +82,8 @@ pub(crate) struct RunState {
     pub(crate) unhealthy_before: BTreeMap<ServiceName, BTreeSet<InstanceId>>,
     /// How many rolls after the canary have not reached the gate `healthy`, by service and phase.
     pub(crate) ungated_rolls: BTreeMap<(ServiceName, Option<Name>), usize>,
+    /// Services whose faults are being read, or were read, before their first change.
+    pub(crate) faults_noted: BTreeMap<ServiceName, Arc<OnceCell<()>>>,
     /// Settings that are changed for a while, with the values to put back.
     pub(crate) undo: BTreeMap<(ServiceName, Name), Undo>,
     /// Instances that each `PickNext` step has rolled.

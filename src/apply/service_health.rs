@@ -4,12 +4,15 @@
 //! instance that was unhealthy before the first change of its service is left out of the gate until it has its own change.
 //! What becomes unhealthy later counts: the change may be why. And a healthy instance is not stopped while another one is
 //! unhealthy: it may be the last that works.
+//!
+//! Where the service is unhealthy as a whole, only the operator knows whether the change is the cure. With that waiver the
+//! instances only have to serve, until the last one has changed.
 
 use super::roll::InstanceRoll;
 use super::run::Run;
 use crate::host::Question;
 use crate::model::{InstanceId, ServiceName};
-use crate::plan::{GateKind, Roll};
+use crate::plan::{Action, GateKind, Roll, health_waiver};
 use std::collections::BTreeSet;
 
 impl Run<'_> {
@@ -51,11 +54,29 @@ impl Run<'_> {
         let is_pending = |id: &&InstanceId| unhealthy.contains(*id) && !state.switched.contains_key(*id);
         switches.map(|roll| &roll.instance).filter(is_pending).cloned().collect()
     }
+
+    /// Whether the health of a service is waived, and the plan has yet to restart one of its instances.
+    pub(crate) fn postpones_health(&self, service: &ServiceName) -> bool {
+        let mut rolls = self.plan.steps.iter().flat_map(|step| step.kind.rolls());
+        let is_pending = |roll: &Roll| {
+            let restarts = roll.stops() && roll.has(|action| matches!(action, Action::Start { .. }));
+            roll.service == *service && restarts && !self.state().started.contains(&roll.instance)
+        };
+        self.waives_health(service) && rolls.any(is_pending)
+    }
+
+    fn waives_health(&self, service: &ServiceName) -> bool {
+        let service = self.platform.services.get(service);
+        service.is_some_and(|service| self.waived(health_waiver(&service.module).as_str()))
+    }
 }
 
 impl InstanceRoll<'_> {
     /// The question whether the service is healthy enough to stop the instance.
     pub(crate) fn healthy_before_stop(&self, members: Vec<InstanceId>) -> Question {
+        if self.run.waives_health(&self.roll.service) {
+            return self.run.serves_running_version(&self.roll.instance);
+        }
         let mut unhealthy = self.run.unhealthy_without_change(&self.roll.service);
         if !unhealthy.contains(&self.roll.instance) {
             unhealthy.clear();
@@ -67,6 +88,9 @@ impl InstanceRoll<'_> {
     /// counts, unless it was rolled back to the generation with which it was unhealthy before.
     pub(crate) fn healthy_after_change(&self) -> Question {
         let Roll { service, members, instance, rollback, .. } = self.roll;
+        if self.run.postpones_health(service) && !self.has(|action| matches!(action, Action::Withdraw)) {
+            return self.run.serves_current_generation(instance);
+        }
         let is_back = rollback.is_some() && self.run.state().switched.get(instance) == rollback.as_ref();
         let mut unhealthy = self.run.unhealthy_without_change(service);
         if !is_back {

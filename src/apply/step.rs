@@ -23,6 +23,7 @@ impl Run<'_> {
         let Some(subject) = subject(step) else { return Ok(()) };
         let began = tokio::time::Instant::now();
         self.tell(EventKind::StepBegan { step: step.id.clone(), subject: subject.clone() }).await;
+        self.note_faults(step).await;
         match &step.kind {
             StepKind::Roll(roll) => self.roll(step, roll).await?,
             StepKind::PickNext { candidates, rule, budget, take, except, together } => {
@@ -153,11 +154,18 @@ impl Run<'_> {
         members: &[InstanceId],
         within: Duration,
     ) -> Result<(), StepError> {
+        if gate == GateKind::Healthy && self.postpones_health(service) {
+            return Ok(());
+        }
         let wait = Wait::new(&step.id, EventSubject::Service(service.clone()), gate.action().name(), within);
         let wait = Wait { twice: self.wants_twice(service, gate), ends_when_halting: true, ..wait };
         let unhealthy = self.unhealthy_until_later_step(service);
         let question = Question::Service { service: service.clone(), gate, members: members.to_vec(), unhealthy };
-        self.wait(&wait, &question).await
+        self.wait(&wait, &question).await?;
+        if gate == GateKind::Converged {
+            self.tell_remaining_faults(service).await;
+        }
+        Ok(())
     }
 
     fn software(&self, host: &HostName, folder: &str) -> Result<Arc<Software>, StepError> {

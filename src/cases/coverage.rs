@@ -89,7 +89,8 @@ impl<'m> Coverage<'m> {
         let plugins = plugins.map(|accepts| ("refuse of `plugins`".to_owned(), accepts));
         let unfit =
             module.adopt.iter().flat_map(|adopt| &adopt.unfit).map(|rule| ("refuse of `adopt`".to_owned(), &rule.when));
-        for (name, expr) in steps.chain(settled).chain(protected).chain(compat).chain(objections) {
+        let faults = module.faults.iter().map(|rule| (format!("fault \"{}\"", rule.name), &rule.find.value));
+        for (name, expr) in steps.chain(faults).chain(settled).chain(protected).chain(compat).chain(objections) {
             coverage.conditions.push(CoveredCondition::new(name, Decided::At(expr.0.span), expr.0.span));
         }
         let consequences = module.consequences.iter().map(|rule| (format!("rule \"{}\"", rule.name), &rule.condition));

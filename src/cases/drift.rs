@@ -31,11 +31,12 @@ impl CaseDrift<'_> {
         Ok(())
     }
 
-    /// Gates keep holding, and a setting without an answer is not read.
+    /// Gates keep holding, and a setting or fault without an answer is not read.
     async fn with_settings(&self, mut inventory: Inventory) -> Inventory {
         for (name, read) in observe_services(self.platform, &inventory.hosts, self.prober).await {
             let observed = inventory.services.entry(name).or_default();
             (observed.settings, observed.own) = (read.settings, read.own);
+            observed.faults = read.faults.into_iter().filter(|(_, says)| says.is_ok()).collect();
         }
         // A host without a role runs no supervisor.
         for host in self.platform.hosts.values().filter(|host| host.idle) {

@@ -83,6 +83,26 @@ impl CaseProbes<'_> {
         Ok(())
     }
 
+    pub(super) async fn fault(
+        &self,
+        name: &Name,
+        expected: Option<&ExpectedText>,
+        coverage: &mut Coverage<'_>,
+    ) -> Unmet {
+        let found = self.prober.fault(&self.instance.service, name).await;
+        self.record()?;
+        match (found?, expected) {
+            (Some(says), Some(text)) => compare("the fault", &says, None, text)?,
+            (Some(says), None) => return Err(format!("nothing should have the fault, and it says: {says}")),
+            (None, Some(_)) => return Err("something should have the fault, and nothing has".to_owned()),
+            (None, None) => {}
+        }
+        for rule in self.instance.module.faults.iter().filter(|rule| rule.name == *name) {
+            coverage.decided(Decided::At(rule.find.value.0.span), expected.is_none());
+        }
+        Ok(())
+    }
+
     pub(super) async fn leads(&self, expected: bool) -> Unmet {
         let verdict = self.prober.ask(&Question::GoesLast(self.instance.id.clone())).await;
         self.record()?;

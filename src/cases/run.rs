@@ -115,6 +115,9 @@ impl<'a> CaseRun<'a> {
         let down = self.case.down.iter().map(|name| name.value.clone()).collect();
         let answers = Arc::new(GivenAnswers::new(self.case.answers.clone(), down));
         let prober = Prober::with_answers(Arc::clone(&platform), Arc::clone(&answers));
+        for service in platform.services.values().filter(|one| one.module.name.value == self.module.name.value) {
+            self.case.known_faults.iter().for_each(|known| prober.accept_known_fault(&service.name, known));
+        }
         Ok(CaseWorld { platform, inventory, own_instances, answers, prober, plan: OnceLock::new() })
     }
 
@@ -170,6 +173,7 @@ impl<'a> CaseRun<'a> {
                 let others = others.iter().map(|other| world.named(other).cloned()).collect::<Result<_, _>>()?;
                 probes()?.rule_together(name, others, verdict, coverage).await
             }
+            Expected::Fault(name, text) => probes()?.fault(name, text.as_ref(), coverage).await,
             Expected::Leads(leads) => probes()?.leads(*leads).await,
             Expected::Reads(setting, value) => probes()?.reads(setting, value).await,
             Expected::Writes { setting, value, request, verdict } => {

@@ -78,7 +78,7 @@ fn must_drain(removed: &Instance) -> bool {
     removed.module.drain.as_ref().is_some_and(|drain| drain.when.as_ref().is_none_or(holds))
 }
 
-/// The voters that stay keep a majority of all voters, the removed one among them.
+/// The voters that stay keep a majority of all voters, the removed one among them unless it resigns.
 fn judge_majority(
     reading: &Reading<'_>,
     number: usize,
@@ -100,8 +100,11 @@ fn judge_majority(
     let members = voters.filter(|other| is_up(other) || has_data(other));
     let (up, others) = members.fold((0, 0), |(up, others), other| (up + usize::from(is_up(other)), others + 1));
     let is_refused = reading.is_refused(Refusal::QUORUM) || reading.is_refused(Refusal::QUORUM_OUTAGE);
-    if others > 0 && up * 2 <= others + 1 && !is_refused {
+    let resigns =
+        removed.can_resign() && step.kind.rolls().iter().all(|roll| roll.actions.contains(&Action::BeforeStop));
+    let voters = others + usize::from(!resigns);
+    if others > 0 && up * 2 <= voters && !is_refused {
         let (step, service) = (step.id.0.clone(), removed.service.clone());
-        violations.push(Violation::LosesQuorum { step, service, up, voters: others + 1 });
+        violations.push(Violation::LosesQuorum { step, service, up, voters });
     }
 }

@@ -22,6 +22,11 @@ impl Instance {
         all.iter().filter(|moved| moved.when.as_ref().is_none_or(holds)).collect()
     }
 
+    /// Whether it is a voter that can give up its vote before its removal.
+    pub fn can_resign(&self) -> bool {
+        self.votes && self.module.drain.as_ref().is_some_and(|drain| !self.drain_settings(&drain.resign).is_empty())
+    }
+
     /// Whether probes reach both instances at the same ports and addresses.
     pub fn listens_like(&self, other: &Self) -> bool {
         self.ports == other.ports && self.ports.values().all(|port| self.bound_at(*port) == other.bound_at(*port))

@@ -31,6 +31,7 @@ pub(super) fn add_to(engine: &mut Environment<'_>) {
     engine.add_filter("tojson", to_json);
     engine.add_filter("fromjson", from_json);
     engine.add_filter("url_host", url_host);
+    engine.add_filter("url_part", url_part);
     engine.add_filter("uuid", uuid);
     engine.add_filter("string", string);
     engine.add_filter("words", words);
@@ -68,6 +69,15 @@ fn uuid(text: &str) -> String {
 /// An address for `host:port` and for URLs, where IPv6 addresses have brackets.
 pub fn url_host(address: &str) -> String {
     if address.parse::<Ipv6Addr>().is_ok() { format!("[{address}]") } else { address.to_owned() }
+}
+
+/// A text as one part of the path or the query of a URL (RFC 3986).
+fn url_part(text: &str) -> String {
+    let encoded = |byte: u8| {
+        let is_plain = byte.is_ascii_alphanumeric() || b"-._~@".contains(&byte);
+        if is_plain { char::from(byte).to_string() } else { format!("%{byte:02X}") }
+    };
+    text.bytes().map(encoded).collect()
 }
 
 /// Whether a list has an element. It is the reverse of `in`, for `selectattr`.

@@ -187,6 +187,19 @@ impl Services for MaskedServices {
         self.services.unhealthy(service, members).await
     }
 
+    async fn fault(&self, service: &ServiceName, fault: &Name) -> Result<Option<String>, String> {
+        let masked = |text| self.masker.masked(text);
+        self.services.fault(service, fault).await.map(|says| says.map(masked)).map_err(masked)
+    }
+
+    async fn accept_fault(&self, service: &ServiceName, fault: &Name) -> Result<(), String> {
+        self.services.accept_fault(service, fault).await.map_err(|why| self.masker.masked(why))
+    }
+
+    fn ignore_fault(&self, service: &ServiceName, fault: &Name) {
+        self.services.ignore_fault(service, fault);
+    }
+
     fn switched(&self, instance: &InstanceId, declared: bool) {
         self.services.switched(instance, declared);
     }

@@ -312,6 +312,16 @@ pub trait Services: Send + Sync {
     async fn unhealthy(&self, _service: &ServiceName, _members: &[InstanceId]) -> BTreeSet<InstanceId> {
         BTreeSet::new()
     }
+    /// What has one of the module's faults, and why, in one line; `None` if nothing has it.
+    async fn fault(&self, _service: &ServiceName, _fault: &Name) -> Result<Option<String>, String> {
+        Ok(None)
+    }
+    /// From now on the gates accept what has this fault now.
+    async fn accept_fault(&self, _service: &ServiceName, _fault: &Name) -> Result<(), String> {
+        Ok(())
+    }
+    /// From now on this fault blocks no gate.
+    fn ignore_fault(&self, _service: &ServiceName, _fault: &Name) {}
     /// Notes that an instance was switched to its declared generation, or back: its ports may have changed.
     fn switched(&self, _instance: &InstanceId, _declared: bool) {}
     /// Reads a setting of the module from the first member that answers.

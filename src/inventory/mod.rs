@@ -354,6 +354,9 @@ pub struct ServiceObservation {
     /// Settings of single instances (`live`).
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub own: BTreeMap<InstanceId, BTreeMap<Name, Result<serde_json::Value, String>>>,
+    /// The faults of its module that it has, each in one line; `Err` says why one could not be read.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub faults: BTreeMap<Name, Result<String, String>>,
     /// Lines for `esplan status`.
     pub lines: Vec<String>,
     /// Results of the rules of `safe-to-stop`, by instance and rule, for instances that a plan would stop.

@@ -140,7 +140,14 @@ impl Removals<'_, '_> {
     }
 }
 
-/// Refuses a removal after which the voters that stay have no majority of all voters, the removed one among them.
+/// Whether a removed voter gives up its vote before its stop. Another voter must be up to take it.
+fn resigns(input: &PlanInput<'_>, removed: &RemovedInstance<'_>, up: &BTreeSet<InstanceId>) -> bool {
+    let is_other_voter = |id: &InstanceId| input.platform.declared.get(id).is_some_and(|other| other.votes);
+    removed.is_up() && removed.instance.can_resign() && up.iter().any(is_other_voter)
+}
+
+/// Refuses a removal after which the voters that stay have no majority of all voters. The removed one is among these,
+/// unless it resigns.
 pub(super) fn judge_quorum(
     input: &PlanInput<'_>,
     service: &DesiredService,
@@ -156,7 +163,7 @@ pub(super) fn judge_quorum(
     let staying: Vec<&Instance> =
         service.instances.iter().filter_map(|id| input.platform.declared.get(id)).filter(is_member).collect();
     let staying_up = staying.iter().filter(|instance| up.contains(&instance.id)).count();
-    let voters = staying.len() + 1;
+    let voters = staying.len() + usize::from(!resigns(input, removed, up));
     // A service that is removed completely needs no majority.
     if !removed.instance.votes || !removed.runs() || staying.is_empty() || staying_up * 2 > voters {
         return;
@@ -175,6 +182,9 @@ fn removal_roll(input: &PlanInput<'_>, removed: &RemovedInstance<'_>, up: &BTree
     if removed.runs() {
         if removed.is_up() && !up.is_empty() {
             actions.push(Action::CheckSafe);
+        }
+        if resigns(input, removed, up) {
+            actions.push(Action::BeforeStop);
         }
         actions.push(stop_process(removed.instance, removed.running()));
     }

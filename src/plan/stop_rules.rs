@@ -4,7 +4,7 @@
 use super::facts::Facts;
 use super::known::Known;
 use super::safety::Safety;
-use super::{Action, Plan, PlanInput, Step, StepKind, Wave, removed};
+use super::{Action, Plan, PlanInput, Step, StepKind, Wave, faults, removed};
 use crate::model::{InstanceId, Name, SafetyRule, ServiceName};
 use std::collections::BTreeSet;
 
@@ -77,7 +77,7 @@ pub(super) fn fully_up(known: &Known<'_>) -> BTreeSet<ServiceName> {
 /// Refuses stops that a rule forbids. Answers count only while the service is fully up: otherwise instances are started
 /// first, and the rules are checked when they are up.
 pub(super) fn judge(input: &PlanInput<'_>, fully_up: &BTreeSet<ServiceName>, steps: &[Step], safety: &mut Safety) {
-    warn_of_unhealthy(input, steps, safety);
+    faults::judge(input, fully_up, steps, safety);
     let checked_after_restore = checked_after_restore(steps);
     for id in stopped(steps) {
         let Some(instance) = input.platform.instance(id).filter(|instance| fully_up.contains(&instance.service)) else {
@@ -151,18 +151,6 @@ impl ForbiddenStop<'_> {
             let other = "add another copy of its data, or move it away; then check again with `esplan gates`";
             let help = self.rule.help.as_deref().unwrap_or(other);
             safety.refuse(name.as_str(), format!("{id} can't be stopped: {says}"), help);
-        }
-    }
-}
-
-/// Warns when instances of an unhealthy service are stopped.
-fn warn_of_unhealthy(input: &PlanInput<'_>, steps: &[Step], safety: &mut Safety) {
-    let rolls = steps.iter().flat_map(|step| step.kind.rolls());
-    let disturbed: BTreeSet<&ServiceName> = rolls.filter(|roll| roll.stops()).map(|roll| &roll.service).collect();
-    for service in input.platform.services.keys().filter(|name| disturbed.contains(name)) {
-        let healthy = input.inventory.services.get(service).and_then(|answers| answers.healthy.as_ref());
-        if let Some(verdict) = healthy.filter(|verdict| !verdict.holds) {
-            safety.warn("not-healthy", format!("{service} is not healthy now: {}", verdict.says));
         }
     }
 }

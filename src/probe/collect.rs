@@ -134,7 +134,8 @@ impl ServiceLook<'_> {
             (setting.clone(), value.unwrap_or_else(Err))
         }));
         let lines = self.within(self.services.status(name));
-        let (ready, healthy, settings, own, lines) = tokio::join!(ready, self.ask(healthy), settings, own, lines);
+        let (ready, healthy, settings, own, lines, faults) =
+            tokio::join!(ready, self.ask(healthy), settings, own, lines, self.faults());
         let mut own_by_instance: BTreeMap<InstanceId, BTreeMap<Name, _>> = BTreeMap::new();
         for (id, setting, value) in own {
             own_by_instance.entry(id).or_default().insert(setting, value);
@@ -144,11 +145,21 @@ impl ServiceLook<'_> {
             ready: ready.into_iter().collect(),
             healthy: Some(healthy),
             settings: settings.into_iter().collect(),
+            faults,
             lines: lines.unwrap_or_else(|late| vec![late]),
             ..ServiceObservation::default()
         };
         hide_secrets(self.platform, self.service, &mut observed);
         observed
+    }
+
+    async fn faults(&self) -> BTreeMap<Name, Result<String, String>> {
+        let found = self.service.module.faults.iter().map(|rule| async move {
+            let late = |late| Err(format!("the fault `{}` can't be read: {late}", rule.name));
+            let says = self.within(self.services.fault(&self.service.name, &rule.name)).await.unwrap_or_else(late);
+            Some((rule.name.clone(), says.transpose()?))
+        });
+        join_all(found).await.into_iter().flatten().collect()
     }
 
     /// The questions of `consequences` that a declared instance is asked: for itself, or for its service.

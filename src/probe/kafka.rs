@@ -9,6 +9,7 @@ mod acls;
 mod admin;
 mod compact;
 mod configs;
+mod folders;
 mod given;
 mod leftovers;
 mod limits;

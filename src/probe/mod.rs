@@ -14,6 +14,7 @@ mod collect;
 mod connection;
 mod dial;
 mod exchange;
+mod faults;
 mod given;
 mod http;
 mod judge;

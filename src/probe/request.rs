@@ -78,6 +78,7 @@ impl ProbeRequest {
                 let moves = declared(wanted.moves.as_ref(), render)?.map(kafka::BrokerTask::Moves);
                 let leftovers = declared(wanted.leftovers.as_ref(), render)?.map(kafka::BrokerTask::Leftovers);
                 let task = moves.or(leftovers).or(wanted.elect.then_some(kafka::BrokerTask::Elect));
+                let task = task.or(wanted.folders.then_some(kafka::BrokerTask::Folders));
                 let (apis, spare, quorum, change) = (wanted.apis, wanted.spare, wanted.quorum, wanted.change);
                 let partitions = spare || readers.may_read("partitions");
                 Self::Kafka {
@@ -158,6 +159,7 @@ impl fmt::Display for ProbeRequest {
             Self::Kafka { port, extras: kafka::MetadataExtras { task: Some(task), .. } } => match task {
                 kafka::BrokerTask::Moves(_) => write!(f, "moves of partitions on port {port}"),
                 kafka::BrokerTask::Leftovers(_) => write!(f, "throttles and registrations on port {port}"),
+                kafka::BrokerTask::Folders => write!(f, "log folders on port {port}"),
                 kafka::BrokerTask::Elect => write!(f, "an election of leaders on port {port}"),
             },
             Self::Kafka { port, extras } => match (&extras.broker, &extras.topics) {

@@ -1,16 +1,18 @@
 //! [`Services`] by the modules' probes.
 
 use super::dial::Dial;
+use super::faults::{self, AcceptedFaults};
 use super::given::GivenAnswers;
 use super::judge;
 use super::scope::ProbeScope;
 use super::source::ProbeSource;
-use super::values::{ERROR, ask, holds_or_error, status_line, write};
+use super::values::{ERROR, ask, ask_for_rule, holds_or_error, own_setting, question, read, status_line, write};
 use crate::desired::{DesiredService, Instance, Platform};
 use crate::host::{HookTime, Question, Services};
 use crate::inventory::{Verdict, printable};
 use crate::model::{
-    Gate, Hook, InstanceId, Name, SafetyRule, ServiceName, ServiceSetting, StatusLine, ValueProbe, Version,
+    FaultRule, Gate, Hook, InstanceId, KnownFault, Name, SafetyRule, ServiceGate, ServiceName, ServiceSetting,
+    StatusLine, Version,
 };
 use crate::plan::GateKind;
 use async_trait::async_trait;
@@ -24,6 +26,7 @@ pub struct Prober {
     source: ProbeSource,
     /// Shared with its looks.
     changes: Arc<Mutex<SeenChanges>>,
+    accepted: AcceptedFaults,
 }
 
 /// What a run has changed since the instances were observed.
@@ -38,16 +41,37 @@ struct SeenChanges {
 impl Prober {
     /// For the instances of a platform.
     pub fn new(platform: Arc<Platform>, dial: Arc<dyn Dial>) -> Self {
-        Self { platform, source: ProbeSource::Network { dial, shared: None }, changes: Arc::default() }
+        Self::with_source(platform, ProbeSource::Network { dial, shared: None })
     }
 
     /// For a test case of a module, which has the answers.
     pub fn with_answers(platform: Arc<Platform>, answers: Arc<GivenAnswers>) -> Self {
-        Self { platform, source: ProbeSource::Case(answers), changes: Arc::default() }
+        Self::with_source(platform, ProbeSource::Case(answers))
+    }
+
+    fn with_source(platform: Arc<Platform>, source: ProbeSource) -> Self {
+        Self { platform, source, changes: Arc::default(), accepted: AcceptedFaults::default() }
+    }
+
+    /// For a test case, which says what had a fault before the run.
+    pub fn accept_known_fault(&self, service: &ServiceName, known: &KnownFault) {
+        self.accepted.add(service, &known.fault, known.counts.clone());
+    }
+
+    fn fault_rule<'a>(&'a self, service: &ServiceName, name: &Name) -> Result<(&'a FaultRule, ProbeScope<'a>), String> {
+        let service = self.service(service)?;
+        let rule = service.module.faults.iter().find(|rule| rule.name == *name);
+        let rule = rule.ok_or_else(|| format!("module {} has no fault `{name}`", service.module.name.value))?;
+        Ok((rule, self.scope(self.members(service, false), None)))
     }
 
     fn for_look(&self, source: ProbeSource) -> Self {
-        Self { platform: Arc::clone(&self.platform), source, changes: Arc::clone(&self.changes) }
+        Self {
+            platform: Arc::clone(&self.platform),
+            source,
+            changes: Arc::clone(&self.changes),
+            accepted: self.accepted.clone(),
+        }
     }
 
     fn changes(&self) -> MutexGuard<'_, SeenChanges> {
@@ -159,13 +183,18 @@ impl Prober {
         unhealthy: &BTreeSet<InstanceId>,
     ) -> Result<Verdict, String> {
         let module = &self.service(service)?.module;
-        let gate = match kind {
-            GateKind::Healthy => &module.healthy,
-            GateKind::Converged => &module.converged,
+        let (gate, word) = match kind {
+            GateKind::Healthy => (&module.healthy, ServiceGate::Healthy),
+            GateKind::Converged => (&module.converged, ServiceGate::Converged),
         };
         let scope = ProbeScope { expects_members: true, unhealthy, ..self.scope(self.instances_now(members), None) };
         match (gate, kind) {
-            (Some(gate), _) => Ok(Self::gate(&scope, gate).await),
+            (Some(gate), _) => match Self::gate(&scope, gate).await {
+                own if own.holds => {
+                    Ok(self.accepted.blocking(service, &module.faults, word, &scope).await.unwrap_or(own))
+                }
+                own => Ok(own),
+            },
             (None, GateKind::Converged) => Ok(judge::holds("the module has no `converged` gate")),
             // Without a gate, a service is healthy when each of its instances serves.
             (None, GateKind::Healthy) => {
@@ -253,6 +282,20 @@ impl Services for Prober {
         failing.into_iter().flatten().collect()
     }
 
+    async fn fault(&self, service: &ServiceName, fault: &Name) -> Result<Option<String>, String> {
+        let (rule, scope) = self.fault_rule(service, fault)?;
+        faults::describe(rule, &scope).await
+    }
+
+    async fn accept_fault(&self, service: &ServiceName, fault: &Name) -> Result<(), String> {
+        let (rule, scope) = self.fault_rule(service, fault)?;
+        self.accepted.add_present(service, rule, &scope).await
+    }
+
+    fn ignore_fault(&self, service: &ServiceName, fault: &Name) {
+        self.accepted.add_everything(service, fault);
+    }
+
     fn switched(&self, instance: &InstanceId, declared: bool) {
         let switched = &mut self.changes().switched;
         if declared {
@@ -331,7 +374,7 @@ impl Services for Prober {
         let scope = self.scope(self.instances_now(&service.instances), None);
         let is_shown = |line: &&StatusLine| scope.members.is_empty() || scope.has_member_for(&line.probe);
         let lines = service.module.status.iter().filter(is_shown).map(|line| status_line(&scope, line));
-        futures::future::join_all(lines).await
+        futures::future::join_all(lines).await.into_iter().filter(|line| !line.is_empty()).collect()
     }
 }
 
@@ -344,23 +387,4 @@ fn stop_rule_about<'a>(instance: &'a Instance, name: &Name) -> Result<Option<&'a
     let applies = rule.when.as_ref().map_or(Ok(true), |when| instance.context.eval_bool(&when.0));
     let applies = applies.map_err(|error| format!("`when` of the rule `{name}`: {error}"))?;
     Ok((applies && instance.is_probed_by(&rule.probe)).then_some(rule))
-}
-
-fn own_setting<'a>(instance: &'a Instance, setting: &Name) -> Result<&'a ServiceSetting, String> {
-    let module = &instance.module;
-    module.settings.get(setting).ok_or_else(|| format!("module {} has no setting `{setting}`", module.name.value))
-}
-
-async fn read(setting: &ServiceSetting, scope: &ProbeScope<'_>) -> Result<Value, String> {
-    ask(&setting.read, scope).await
-}
-
-/// The question of a rule of `consequences`, by the name of its answer.
-fn question<'a>(instance: &'a Instance, answer: &Name) -> Option<&'a ValueProbe> {
-    instance.question_of(instance.module.consequences.iter().find(|rule| rule.answer == *answer)?)
-}
-
-async fn ask_for_rule(instance: &Instance, question: &ValueProbe, mut scope: ProbeScope<'_>) -> Result<Value, String> {
-    scope.names.insert("written".to_owned(), instance.written());
-    ask(question, &scope).await
 }

@@ -1,8 +1,9 @@
 //! Probes whose answer becomes a value or a line, and probes that write a value.
 
 use super::scope::ProbeScope;
+use crate::desired::Instance;
 use crate::inventory::{Verdict, printable};
-use crate::model::{ProbeOn, ServiceSetting, StatusLine, ValueProbe};
+use crate::model::{Name, ProbeOn, ServiceSetting, StatusLine, ValueProbe};
 use serde_json::Value;
 
 /// Longest message about a setting, in characters.
@@ -37,4 +38,27 @@ pub(super) async fn status_line(scope: &ProbeScope<'_>, line: &StatusLine) -> St
         None => Err(result.verdict.says),
     };
     printable(text.unwrap_or_else(|why| why).trim(), STATUS_LINE)
+}
+
+pub(super) fn own_setting<'a>(instance: &'a Instance, setting: &Name) -> Result<&'a ServiceSetting, String> {
+    let module = &instance.module;
+    module.settings.get(setting).ok_or_else(|| format!("module {} has no setting `{setting}`", module.name.value))
+}
+
+pub(super) async fn read(setting: &ServiceSetting, scope: &ProbeScope<'_>) -> Result<Value, String> {
+    ask(&setting.read, scope).await
+}
+
+/// The question of a rule of `consequences`, by the name of its answer.
+pub(super) fn question<'a>(instance: &'a Instance, answer: &Name) -> Option<&'a ValueProbe> {
+    instance.question_of(instance.module.consequences.iter().find(|rule| rule.answer == *answer)?)
+}
+
+pub(super) async fn ask_for_rule(
+    instance: &Instance,
+    question: &ValueProbe,
+    mut scope: ProbeScope<'_>,
+) -> Result<Value, String> {
+    scope.names.insert("written".to_owned(), instance.written());
+    ask(question, &scope).await
 }

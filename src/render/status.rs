@@ -1,6 +1,7 @@
 //! The state of everything: each instance, and a verdict on each service.
 
 use super::change_line::override_line;
+use super::faults::{FaultStatus, fault_statuses};
 use super::jobs::{JobList, JobStatus};
 use super::style::{Style, Tone};
 use super::words;
@@ -46,12 +47,15 @@ pub struct Status {
 pub struct ServiceStatus {
     /// Its name.
     pub service: String,
-    /// Whether all instances serve and the service's gate holds.
+    /// Whether all instances serve, the service's gate holds, and it has no fault that counts.
     pub healthy: bool,
     /// The verdict in one line.
     pub verdict: String,
     /// The lines of its module's `status`.
     pub lines: Vec<String>,
+    /// The faults that its module has found, or could not read.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub faults: Vec<FaultStatus>,
     /// Declared values that it does not use. They do not count for its health.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub overridden: Vec<Override>,
@@ -103,18 +107,21 @@ fn service_status(platform: &Platform, service: &DesiredService, inventory: &Inv
     instances.sort_by(|a, b| a.instance.cmp(&b.instance));
     let serving = instances.iter().filter(|instance| instance.healthy).count();
     let observed = inventory.services.get(&service.name);
+    let faults = observed.map(|observed| fault_statuses(&service.module, observed)).unwrap_or_default();
+    let serious: Vec<String> = faults.iter().filter(|fault| !fault.healthy).map(|fault| fault.fault.clone()).collect();
     let (healthy, verdict) = match observed.and_then(|observed| observed.healthy.as_ref()) {
         Some(gate) if !gate.holds => (false, format!("not healthy: {}", printable(&gate.says, LONGEST))),
         None if service.module.healthy.is_some() => (false, "its health is unknown".to_owned()),
         _ if serving < instances.len() => {
             (false, format!("{serving} of {} serving", words::count(instances.len(), "instance")))
         }
+        _ if !serious.is_empty() => (false, format!("serves, but is not healthy: {}", words::and(&serious))),
         _ => (true, "healthy".to_owned()),
     };
     let lines = observed.map_or(&[][..], |observed| &observed.lines);
     let lines = lines.iter().map(|line| printable(line, LONGEST)).collect();
     let overridden = diff::overridden(platform, service, inventory);
-    ServiceStatus { service: service.name.to_string(), healthy, verdict, lines, overridden, instances }
+    ServiceStatus { service: service.name.to_string(), healthy, verdict, lines, faults, overridden, instances }
 }
 
 fn instance_status(platform: &Platform, declared: &Instance, inventory: &Inventory) -> InstanceStatus {
@@ -233,6 +240,7 @@ impl Status {
             for line in &service.lines {
                 _ = writeln!(text, "  {line}");
             }
+            text.extend(service.faults.iter().map(|fault| fault.text(style)));
             for found in &service.overridden {
                 let owner = found.instance.as_ref().map(|id| format!(" on {id}")).unwrap_or_default();
                 _ = writeln!(

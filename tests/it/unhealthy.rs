@@ -10,9 +10,11 @@ use es_cluster::desired::{Instance, Platform};
 use es_cluster::host::Connections as _;
 use es_cluster::inventory::Inventory;
 use es_cluster::model::{Digest, Name};
+use es_cluster::plan::{PlanInput, PlanOptions, health_waiver, plan};
 use es_cluster::probe::{check_stop_rules, running_with_stop_rules};
 use es_cluster::sim::{Behaviour, Faults, GenerationFault, SimCluster};
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 /// Changes a setting of several instances. `ailing` chooses which generations ail, from those before and after the change.
 async fn changed_while(ailing: impl Fn(&[Digest], &[Digest]) -> Vec<Digest>) -> (Applied, usize) {
@@ -129,5 +131,44 @@ fn a_stop_of_all_instances_together_stays_refused_after_a_lost_run() {
         leave_setting_changed(&cluster, &platform);
         let (plan, _) = plan_of(&platform, &observe_with_rules(&cluster, &platform).await);
         assert!(plan.refusals.iter().any(|refusal| refusal.name.as_str() == "beta.only-copy"), "{:?}", plan.refusals);
+    });
+}
+
+/// Changes all instances of a service that each make it unhealthy. `is_cure`: their next generation does not.
+async fn changed_while_sick(is_cure: bool, waived: bool) -> (Applied, usize) {
+    let (cluster, before) = converged(&example(), Behaviour::default(), 7).await;
+    drive::settle(&cluster).await;
+    let platform = declare(&example().changed(Change::Conf(0, 0)));
+    let is_changed = |one: &&Instance| before.declared[&one.id].content_generation != one.content_generation;
+    let changed: Vec<&Instance> = platform.declared.values().filter(is_changed).collect();
+    let old = changed.iter().map(|one| before.declared[&one.id].content_generation);
+    let new = changed.iter().map(|one| one.content_generation).filter(|_| !is_cure);
+    let bad = old.chain(new).map(|sick| (sick, GenerationFault::Sickens(Duration::ZERO))).collect();
+    with_faults(&cluster, Faults { bad, ..Faults::default() });
+    let inventory = observe(&cluster, &platform).await;
+    let waivers = waived.then(|| (health_waiver(&changed[0].module), "the cure".to_owned())).into_iter().collect();
+    let options = PlanOptions { waivers, ..PlanOptions::default() };
+    let (plan, _) = plan(&PlanInput { platform: &platform, inventory: &inventory, options: &options });
+    (apply_plan(&cluster, &platform, &inventory, plan, &How::default()).await, changed.len())
+}
+
+#[test]
+fn the_plan_names_the_waiver_with_which_an_unhealthy_service_takes_its_cure() {
+    paused(async {
+        let (waiting, _) = changed_while_sick(true, false).await;
+        let warnings = &waiting.plan.warnings;
+        assert!(warnings.iter().any(|one| one.message.contains("--waive alpha.healthy=")), "{warnings:?}");
+        assert!(waiting.exit_code() != 0 && waiting.disturbed().is_empty(), "{}", waiting.report());
+
+        let (cured, changed) = changed_while_sick(true, true).await;
+        assert_eq!((cured.exit_code(), cured.disturbed().len()), (0, changed), "{}", cured.report());
+    });
+}
+
+#[test]
+fn a_waived_change_that_cures_nothing_fails_at_its_end() {
+    paused(async {
+        let (applied, changed) = changed_while_sick(false, true).await;
+        assert!(applied.exit_code() != 0 && applied.disturbed().len() == changed, "{}", applied.report());
     });
 }

@@ -79,6 +79,7 @@ mod search_bundle;
 mod search_clients;
 mod search_refusals;
 mod search_security;
+mod search_untidy;
 mod secrets;
 mod secured;
 mod secured_clients;

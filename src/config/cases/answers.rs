@@ -3,7 +3,7 @@
 use super::scope::{CaseScope, literals, target, values_of};
 use crate::config::read::report::duplicate;
 use crate::config::read::values::FromKdl;
-use crate::config::read::{Child, EntrySlot, Kind, Node, Part, all, arg, child, node, of, parts, prop, text};
+use crate::config::read::{Child, EntrySlot, Kind, Node, Part, all, arg, child, flag, node, of, parts, prop, text};
 use crate::diag::{Code, Diag, Spanned};
 use serde_json::{Map, Value as Json};
 
@@ -117,6 +117,23 @@ pub struct GivenMetadata {
     pub differences: Vec<String>,
     /// Controllers that have left, and that the version can't unregister.
     pub lasting: Vec<i64>,
+    /// The log folders of the broker.
+    pub folders: Vec<GivenFolder>,
+}
+
+node! {
+    /// A log folder of a broker.
+    #[derive(Debug, Clone)]
+    pub struct GivenFolder in CaseScope {
+        /// Its path.
+        path: String = arg("PATH", text()).called("a path").needed(),
+        /// The broker has given it up after an error.
+        offline: bool = flag("offline"),
+        /// The bytes of its disk; -1: not known.
+        size: i64 = prop("size", of()).or("-1"),
+        /// Those that are free.
+        free: i64 = prop("free", of()).or("-1"),
+    }
 }
 
 fn metadata() -> Part<GivenMetadata, CaseScope> {
@@ -129,6 +146,8 @@ fn metadata() -> Part<GivenMetadata, CaseScope> {
         lasting = ids("lasting").or_empty("none"),
         /// A partition.
         partitions = child("partition", partition()).many(),
+        /// A log folder of the broker.
+        folders = child("folder", GivenFolder::parts()).many(),
         /// The quorum of controllers.
         quorum = child("quorum", quorum()).optional(),
         /// The requests that the broker understands.
@@ -145,7 +164,7 @@ fn metadata() -> Part<GivenMetadata, CaseScope> {
         differences = values_of("differences", arg("TEXT", text()).about("One difference.")),
         => {
             let controller = or_first(controller, &brokers);
-            GivenMetadata { brokers, controller, partitions, quorum, apis, configs, dynamic, dynamic_default, topics, differences, lasting }
+            GivenMetadata { brokers, controller, partitions, quorum, apis, configs, dynamic, dynamic_default, topics, differences, lasting, folders }
         }
     }
 }

@@ -4,9 +4,12 @@ use super::answers::{CaseAnswer, answers};
 use super::expectations::{Expectation, expectations};
 use super::scope::{CaseScope, CaseSections, target, values_of};
 use crate::config::read::report::suggest;
-use crate::config::read::{Called, Child, Node, Part, Spec, Times, arg, child, later, name, node, parts, prop, text};
+use crate::config::read::{
+    Called, Child, Node, Part, Spec, Times, arg, child, later, map, name, node, of, parts, prop, text,
+};
 use crate::diag::{Code, Diag, Spanned};
 use crate::primitives::Name;
+use std::collections::BTreeMap;
 
 /// The nodes of `cluster.kdl` that a case can have, with the text of those that it need not have. The addresses are
 /// reserved for documentation (RFC 5737).
@@ -47,6 +50,8 @@ node! {
         /// The parts that the module's software has; it lacks the others. Without the node neither is known.
         contains: Option<Vec<Spanned<String>>> =
             child("contains", arg("PATH", text().spanned()).several().about("A `part` of `artifact`.")).optional(),
+        /// What had a fault before the run. The gates accept it.
+        known_faults: Vec<KnownFault> = child("known-fault", KnownFault::parts()).many(),
         /// What the instances answer.
         answers: Vec<CaseAnswer> = answers(),
         /// The declaration is refused. Without the node it must be accepted.
@@ -54,6 +59,17 @@ node! {
             values_of("refused", arg("TEXT", text().spanned()).about("A part of a message, or of its help.")),
         /// What must be true of an accepted declaration.
         expectations: Vec<Expectation> = expectations(),
+    }
+}
+
+node! {
+    /// What had one fault before the run.
+    #[derive(Debug, Clone)]
+    pub struct KnownFault in CaseScope {
+        /// A `fault` of the module.
+        fault: Name = arg("NAME", name()).called("the fault's name").needed(),
+        /// The count of this key.
+        counts: BTreeMap<String, u64> = map("KEY", of::<u64, _>()).map(BTreeMap::from_iter),
     }
 }
 

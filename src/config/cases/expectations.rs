@@ -55,6 +55,8 @@ pub enum Expected {
     Rule(Name, ExpectedVerdict),
     /// A rule of `safe-to-stop`, for the instance together with these others.
     RuleTogether(Name, Vec<Spanned<String>>, ExpectedVerdict),
+    /// The message of a fault; `None` if nothing must have it.
+    Fault(Name, Option<ExpectedText>),
     /// Whether the instance changes last.
     Leads(bool),
     /// The value that a setting is read as.
@@ -159,6 +161,7 @@ pub(super) fn expectations() -> Part<Vec<Expectation>, CaseScope> {
         of_instance("gate", gate).about("The verdict of a gate."),
         of_instance("rule", rule)
             .about("The verdict of a rule of `safe-to-stop`, `drain` or a phase, of a step of `upgrade`, or of a named `refuse` or `warn`."),
+        of_instance("fault", fault()).about("What has a fault, and why."),
         of_instance("last", holds().map(Expected::Leads)).about("Whether the instance changes last."),
         of_instance("reads", reads).about("The value that a setting is read as."),
         of_instance("writes", writes).about("Writes a setting. The block describes the request."),
@@ -167,6 +170,21 @@ pub(super) fn expectations() -> Part<Vec<Expectation>, CaseScope> {
         of_instance("adopt", adopt).about("Whether a process that was started by hand can be adopted."),
     ];
     kinds_of("expectation", kinds).many()
+}
+
+fn fault() -> Part<Expected, CaseScope> {
+    parts! {
+        /// Its name.
+        fault = arg("NAME", name()).needed(),
+        /// Whether something has it. The block describes the message.
+        found = prop("found", of::<bool, _>()).or("#true").check(|found, node, _| {
+            if !found {
+                node.takes_no_block();
+            }
+        }),
+        text = ExpectedText::parts(),
+        => Expected::Fault(fault, found.then_some(text))
+    }
 }
 
 /// A gate, by its name in modules.

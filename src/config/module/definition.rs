@@ -6,6 +6,7 @@ use super::connection::Connection;
 use super::consequences::{ConsequenceRule, consequence_rules};
 use super::drain::Drain;
 use super::exports::{Exports, UsedService, exports, used_service};
+use super::faults::{FaultRule, fault_rules};
 use super::files::{FileContent, FileSpec, file_specs};
 use super::folders::ModuleFolders;
 use super::fragments::include;
@@ -131,6 +132,8 @@ node! {
         healthy: Option<Gate> = child("healthy", Gate::parts()).optional(),
         /// A gate: the service's final state.
         converged: Option<Gate> = child("converged", Gate::parts()).optional(),
+        /// What can be wrong in a service that serves.
+        faults: Vec<FaultRule> = fault_rules(),
         /// Conditions before an instance is stopped.
         safe_to_stop: Vec<SafetyRule> = child("safe-to-stop", stop_rules()).or_empty(),
         /// How a service is changed.

@@ -35,6 +35,9 @@ node! {
         stuck: Option<Probe> = child("stuck", one_probe(Use::STUCK)).optional(),
         /// A setting that is written when nothing is left.
         finish: Vec<DrainSetting> = child("finish", DrainSetting::parts(later(), later())).many(),
+        /// A setting by which a removed voter gives up its vote before its stop, also one without a drain. The others then
+        /// need no majority with it.
+        resign: Vec<DrainSetting> = child("resign", DrainSetting::parts(later(), later())).many(),
         /// A setting that is written when a removed instance has stopped, also one without a drain. Its failure is a
         /// warning.
         after_stop: Vec<DrainSetting> = child("after-stop", DrainSetting::parts(later(), later())).many(),

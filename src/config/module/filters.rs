@@ -48,6 +48,7 @@ pub(super) const FILTERS: &[&str] = &[
     "trim",
     "unique",
     "upper",
+    "url_part",
     "where",
     "words",
 ];

@@ -56,6 +56,7 @@ pub(crate) struct Use {
 impl Use {
     pub(crate) const GATE: Self = Self { sent: &[], judged: names::ANSWER };
     pub(super) const CONSEQUENCE: Self = Self { sent: &["written"], judged: names::ANSWER };
+    pub(super) const REASON: Self = Self { sent: &["row", "value"], judged: names::ANSWER };
     pub(super) const STUCK: Self = Self { sent: names::LEFT, judged: names::STUCK };
     pub(super) const WRITE: Self = Self { sent: &["value"], judged: names::VALUE };
 }
@@ -112,6 +113,11 @@ pub(super) fn value_probe() -> Part<ValueProbe, Scope> {
 /// The same for another purpose than a gate's.
 pub(super) fn value_probe_for(how: Use) -> Part<ValueProbe, Scope> {
     probes(how, ValueProbe::parts).one("write one probe with value=\"…\" into it")
+}
+
+/// A block with probes that each read a value.
+pub(super) fn value_probes_for(how: Use) -> Part<Vec<ValueProbe>, Scope> {
+    probes(how, ValueProbe::parts).at_least_one("write a probe with value=\"…\" into it")
 }
 
 /// Reports a probe without a condition.
@@ -174,6 +180,8 @@ node! {
         leftovers: Option<Template> = prop("leftovers", template(how.sent)).optional("none"),
         /// The probed broker becomes the leader of the partitions that prefer it; `body` has only their number, `elected`.
         elect: bool = flag("elect"),
+        /// The log folders of the probed broker are `body.folders`; `body` has nothing else.
+        folders: bool = flag("folders"),
         /// The differences of `topics` or `acls` are removed first; the next `moves` start; `leftovers` are removed.
         change: bool = flag("change"),
     }

@@ -96,6 +96,7 @@ pub(crate) fn module(module: &str) -> Module {
         ready: Some(gate(60)),
         healthy: Some(gate(600)),
         converged: None,
+        faults: vec![],
         safe_to_stop: vec![],
         quorum: None,
         by_file: false,

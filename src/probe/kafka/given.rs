@@ -2,12 +2,13 @@
 
 use super::MetadataExtras;
 use super::admin::Reassignment;
+use super::folders;
 use super::limits::given_limits;
 use super::metadata::{ClusterMetadata, LiveBroker, PartitionRow};
 use super::moves::{MoveGoal, MoveSurvey};
 use super::placement::{BrokerId, PartitionId};
 use super::tasks::BrokerTask;
-use crate::model::{GivenMetadata, GivenPartition, GivenQuorum};
+use crate::model::{GivenFolder, GivenMetadata, GivenPartition, GivenQuorum};
 use serde_json::{Map, Value, json};
 
 /// Milliseconds since the leader heard a member that follows it, and one that is silent.
@@ -24,6 +25,10 @@ pub(in super::super) fn given_body(metadata: &GivenMetadata, port: u16, extras: 
             return json!({ "leftovers": { "found": metadata.differences, "lasting": metadata.lasting } });
         }
         Some(BrokerTask::Elect) => return json!({ "elected": 0 }),
+        Some(BrokerTask::Folders) => {
+            let row = |one: &GivenFolder| folders::row(&one.path, one.offline, one.size, one.free);
+            return json!({ "folders": metadata.folders.iter().map(row).collect::<Value>() });
+        }
         None => {}
     }
     let broker = |id: &i64| json!({ "id": id, "host": format!("broker-{id}"), "port": port });

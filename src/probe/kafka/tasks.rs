@@ -3,6 +3,7 @@
 
 use super::admin::{self, ELECT_LEADERS, UNREGISTER_BROKER};
 use super::configs::BROKER;
+use super::folders;
 use super::leftovers::{self, DeclaredNodes};
 use super::limits::describe;
 use super::metadata::{ClusterMetadata, PartitionRow};
@@ -26,13 +27,15 @@ pub(in super::super) enum BrokerTask {
     Leftovers(DeclaredNodes),
     /// The probed broker becomes the leader of the partitions that prefer it.
     Elect,
+    /// The log folders of the probed broker.
+    Folders,
 }
 
 impl BrokerTask {
     /// Returns the `body`.
     pub(super) async fn run(
         &self,
-        stream: Box<dyn Stream>,
+        mut stream: Box<dyn Stream>,
         peers: &BrokerPeers<'_>,
         apis: &Value,
         change: bool,
@@ -46,6 +49,7 @@ impl BrokerTask {
                 let mut stream = to_controller(stream, peers, apis).await?;
                 json!({"leftovers": leftovers::exchange(&mut *stream, peers, apis, nodes, change).await?})
             }
+            Self::Folders => json!({"folders": folders::exchange(&mut *stream, apis).await?}),
             Self::Elect => json!({"elected": elect(stream, peers, apis).await?}),
         })
     }

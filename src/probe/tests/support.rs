@@ -120,6 +120,7 @@ pub(super) fn module() -> Module {
         ready: None,
         healthy: None,
         converged: None,
+        faults: vec![],
         safe_to_stop: Vec::new(),
         quorum: None,
         by_file: false,

@@ -93,6 +93,7 @@ fn module(index: usize, spec: &ServiceSpec) -> Module {
         left: ValueProbe { probe: probe(false), value: Expr(spanned("[]".to_owned())) },
         stuck: None,
         finish: vec![],
+        resign: vec![],
         after_stop: vec![],
     };
     Module {
@@ -158,6 +159,7 @@ pub(crate) fn bare_module(name: &str) -> Module {
         ready: None,
         healthy: None,
         converged: None,
+        faults: vec![],
         safe_to_stop: vec![],
         by_file: false,
         drain: None,

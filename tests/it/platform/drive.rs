@@ -154,7 +154,7 @@ impl How {
     }
 
     #[cfg_attr(not(feature = "mutants"), expect(clippy::unused_self, reason = "it says which mistake is made"))]
-    fn options(&self, run: usize) -> ApplyOptions {
+    pub(crate) fn options(&self, run: usize) -> ApplyOptions {
         let claim = Claim {
             who: "tester@here pid 1".into(),
             why: "esapply".into(),

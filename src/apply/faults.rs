@@ -1,0 +1,72 @@
+//! Tells the faults that a service had before the run from those that the run causes. Gates accept only the first.
+
+use super::events::EventKind;
+use super::run::Run;
+use super::subject::EventSubject;
+use crate::desired::DesiredService;
+use crate::model::{FaultRule, ServiceName};
+use crate::plan::{Step, StepKind};
+use std::sync::Arc;
+
+impl Run<'_> {
+    /// Reads the faults of the step's service, if this is its first step. Steps that begin together all wait for that.
+    pub(super) async fn note_faults(&self, step: &Step) {
+        let name = match &step.kind {
+            StepKind::Undo { service, .. }
+            | StepKind::Repair { service, .. }
+            | StepKind::Gate { service, .. }
+            | StepKind::Before { service, .. } => Some(service),
+            other => other.rolls().first().map(|roll| &roll.service),
+        };
+        let service = name.and_then(|name| self.platform.services.get(name));
+        let Some(service) = service.filter(|service| blocking(service).next().is_some()) else { return };
+        let noted = Arc::clone(self.state().faults_noted.entry(service.name.clone()).or_default());
+        noted.get_or_init(|| self.accept_faults(service)).await;
+    }
+
+    async fn accept_faults(&self, service: &DesiredService) {
+        let (services, name) = (self.connections.services(), &service.name);
+        let observed = self.inventory.services.get(name);
+        if !observed.is_some_and(|observed| observed.ready.values().any(|verdict| verdict.holds)) {
+            blocking(service)
+                .filter(|rule| rule.passes_at_start)
+                .for_each(|rule| services.ignore_fault(name, &rule.name));
+            return;
+        }
+        // A canary of an interrupted run may have caused the fault. So it spreads to no further instance without a waiver.
+        let is_accepted = |rule: &&FaultRule| {
+            !rule.needs_waiver
+                || !self.plan.stops_serving_instance(name)
+                || self.waived(service.module.rule(rule.name.as_str()).as_str())
+        };
+        for rule in blocking(service).filter(is_accepted) {
+            let Err(why) = services.accept_fault(name, &rule.name).await else { continue };
+            // Without a majority of its voters a service answers nothing: this run starts it.
+            if rule.passes_at_start && observed.is_some_and(|seen| seen.healthy.as_ref().is_some_and(|is| !is.holds)) {
+                services.ignore_fault(name, &rule.name);
+            } else {
+                self.warn_of(name, format!("{why}; the gates will take all of it for new")).await;
+            }
+        }
+    }
+
+    /// Names what the last gate of a service has accepted, unless the plan has named the same.
+    pub(super) async fn tell_remaining_faults(&self, name: &ServiceName) {
+        let planned = |rule: &FaultRule| self.inventory.services.get(name)?.faults.get(&rule.name)?.as_ref().ok();
+        for rule in self.platform.services.get(name).into_iter().flat_map(blocking) {
+            let found = self.connections.services().fault(name, &rule.name).await;
+            if let Some(says) = found.ok().flatten().filter(|says| planned(rule) != Some(says)) {
+                self.warn_of(name, says).await;
+            }
+        }
+    }
+
+    async fn warn_of(&self, service: &ServiceName, text: String) {
+        self.tell(EventKind::Warned { subject: EventSubject::Service(service.clone()), text }).await;
+    }
+}
+
+/// The faults that can block a gate.
+fn blocking(service: &DesiredService) -> impl Iterator<Item = &FaultRule> {
+    service.module.faults.iter().filter(|rule| !rule.blocks.is_empty())
+}

@@ -10,6 +10,7 @@ use super::signals::cancel_on_signals;
 use super::terminal::Terminal;
 use crate::apply::{ApplyOptions, ApplyOutcome, Cancel, Event};
 use crate::desired::Platform;
+use crate::inventory::Durations;
 use crate::plan::{Outcome, Plan, PlanReport, Refusal};
 use crate::progress::{self, Eta, ProgressStyle, RunReport};
 use crate::render::{self, Format, RolePlaces, ShownPlan, TextOptions};
@@ -54,7 +55,8 @@ impl RunView<'_> {
     /// Writes the test report of the plan, if one is wanted. That of the run replaces it.
     pub(super) fn write_plan_report(&self, report: &PlanReport, platform: &Platform) -> Result<(), CliError> {
         let Some(path) = &self.flags.junit else { return Ok(()) };
-        let shown = ShownPlan { plan: self.plan, report, platform, places: &RolePlaces::new() };
+        let (durations, places) = (&Durations::default(), &RolePlaces::new());
+        let shown = ShownPlan { plan: self.plan, report, platform, durations, places };
         format::write(path, &render::plan(Format::Junit, &shown, &TextOptions::default()))
     }
 

@@ -3,8 +3,8 @@
 
 use super::Violation;
 use super::reading::Reading;
-use crate::model::{Batch, SafetyRule, Strategy};
-use crate::plan::{Action, GateKind, Roll, Step, StepKind, Wave};
+use crate::model::{Batch, Name, Strategy};
+use crate::plan::{Action, GateKind, Roll, Step, StepKind, Wave, health_waiver};
 
 pub(super) fn judge(reading: &Reading<'_>, violations: &mut Vec<Violation>) {
     judge_staging(reading, violations);
@@ -34,10 +34,9 @@ fn mistake_in_waves(reading: &Reading<'_>, step: &Step) -> Option<&'static str> 
         let declared = reading.platform.hosts.get(&roll.instance.host).and_then(|host| host.zone.as_ref());
         together.zone_of(&roll.instance) == declared
     };
-    let is_waived = |rule: &SafetyRule| {
-        let name = module.rule(rule.name.as_str());
-        reading.plan.refusals.iter().any(|refusal| refusal.name == name && refusal.waived.is_some())
-    };
+    let rules = module.safe_to_stop.iter().map(|rule| module.rule(rule.name.as_str()));
+    let is_waived =
+        |name: Name| reading.plan.refusals.iter().any(|refusal| refusal.name == name && refusal.waived.is_some());
     if matches!(batch, Batch::Share(_)) || step.wave != Some(Wave::Rest) {
         Some("the rollout declares none for these instances")
     } else if usize::try_from(*budget).unwrap_or(usize::MAX) > batch.most(service.instances.len()) {
@@ -46,7 +45,7 @@ fn mistake_in_waves(reading: &Reading<'_>, step: &Step) -> Option<&'static str> 
         Some("their zones are not the declared ones")
     } else if together.by_rules && !module.rolling.stops_together {
         Some("the rules of the module judge only single instances")
-    } else if together.by_rules && module.safe_to_stop.iter().any(is_waived) {
+    } else if together.by_rules && rules.chain([health_waiver(module)]).any(is_waived) {
         Some("a rule that would judge them is waived")
     } else {
         None

@@ -3,7 +3,7 @@
 use super::budget::{Voters, judge_budget};
 use super::facts::{ChangeLevel, Facts};
 use super::service::Service;
-use super::{Note, Together};
+use super::{Note, Together, health_waiver};
 use crate::model::{Batch, HostName, Name, ZoneName};
 use std::collections::BTreeMap;
 
@@ -68,11 +68,11 @@ impl Service<'_, '_> {
         hosts.filter_map(|host| Some((host.name.clone(), host.zone.clone()?))).collect()
     }
 
-    /// A safety rule that the operator has waived. It proves nothing about a wave.
+    /// A safety rule, or the gate `healthy`, that the operator has waived. It proves nothing about a wave.
     fn waived_rule(&self) -> Option<Name> {
         let module = &self.declared.module;
-        let mut rules = module.safe_to_stop.iter().map(|rule| module.rule(rule.name.as_str()));
-        rules.find(|rule| self.known.input.options.waivers.contains_key(rule))
+        let rules = module.safe_to_stop.iter().map(|rule| module.rule(rule.name.as_str()));
+        rules.chain([health_waiver(module)]).find(|rule| self.known.input.options.waivers.contains_key(rule))
     }
 
     /// Several roles of a service have the same note.

@@ -53,11 +53,12 @@ fn a_plain_number_stays_capped_by_max_unavailable() {
 #[test]
 fn with_a_waived_rule_instances_go_one_at_a_time() {
     let (platform, inventory) = observed(&Zoned::new(NINE));
-    let waived = Name::new("alpha.enough-copies").expect("name");
-    let options = PlanOptions { waivers: [(waived.clone(), "known".to_owned())].into(), ..PlanOptions::default() };
-    let (mut plan, report) = plan(&PlanInput { platform: &platform, inventory: &inventory, options: &options });
-    assert_eq!(*limits(&mut plan).0, 1);
-    assert_eq!(report.notes, [Note::OneAtATime { service: service_name(0), waived }]);
+    for waived in ["alpha.enough-copies", "alpha.healthy"].map(|name| Name::new(name).expect("name")) {
+        let options = PlanOptions { waivers: [(waived.clone(), "known".to_owned())].into(), ..PlanOptions::default() };
+        let (mut plan, report) = plan(&PlanInput { platform: &platform, inventory: &inventory, options: &options });
+        assert_eq!(*limits(&mut plan).0, 1);
+        assert_eq!(report.notes, [Note::OneAtATime { service: service_name(0), waived }]);
+    }
 }
 
 #[test]

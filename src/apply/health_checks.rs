@@ -50,7 +50,12 @@ impl Run<'_> {
         let counted: Vec<&Instance> = counted.filter_map(|id| self.platform.instance(id)).collect();
         let sample = self.sample(service, AnswerTopic::Healthy, &counted, &required).await;
         let asked = sample.asked.iter().map(|member| member.id.clone()).collect();
-        let question = Question::HealthySample { service: service.clone(), members: members.clone(), asked };
+        let question = Question::HealthySample {
+            service: service.clone(),
+            members: members.clone(),
+            asked,
+            unhealthy: unhealthy.clone(),
+        };
         let verdict = services.ask(&question).await;
         if verdict.holds {
             self.recent_answers.keep(sample, |_| true);

@@ -280,7 +280,12 @@ pub enum Question {
     /// count for those that were `unhealthy` before.
     Service { service: ServiceName, gate: GateKind, members: Vec<InstanceId>, unhealthy: BTreeSet<InstanceId> },
     /// Whether the gate `healthy` holds with these members. What it asks of each one goes only to the `asked` ones.
-    HealthySample { service: ServiceName, members: Vec<InstanceId>, asked: BTreeSet<InstanceId> },
+    HealthySample {
+        service: ServiceName,
+        members: Vec<InstanceId>,
+        asked: BTreeSet<InstanceId>,
+        unhealthy: BTreeSet<InstanceId>,
+    },
     /// Whether this rule allows to stop the instance.
     Safe { instance: InstanceId, rule: Name },
     /// Whether this rule allows to stop these instances of one service at the same time.

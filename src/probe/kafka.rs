@@ -180,7 +180,7 @@ fn read_api_versions(bytes: &[u8]) -> Result<Value, ProbeError> {
     if error != 0 {
         return Err(garbage("it does not tell which requests it understands"));
     }
-    let mut all = serde_json::Map::new();
+    let mut all = Map::new();
     bytes.array(|bytes| {
         let (key, _least, most) = (bytes.int16()?, bytes.int16()?, bytes.int16()?);
         all.insert(key.to_string(), most.into());

@@ -34,6 +34,8 @@ pub(super) struct ProbeScope<'a> {
     pub(super) leaving: Vec<&'a Instance>,
     /// Those of them whose own answers do not count, because they were not healthy before, or have answered lately.
     pub(super) unhealthy: &'a BTreeSet<InstanceId>,
+    /// The only members that a probe of each one goes to; `None`: all.
+    pub(super) sample: Option<&'a BTreeSet<InstanceId>>,
     /// The instance that the question is about; a question about a service has none.
     pub(super) subject: Option<&'a Instance>,
     /// The instance of the service that this run has last seen become ready.
@@ -222,7 +224,9 @@ impl<'a> ProbeScope<'a> {
         if self.members.is_empty() {
             return ProbeResult::failed(NO_INSTANCE);
         }
-        let verdict = judge::each(&self.verdicts(probe, &self.members_that_count()).await);
+        let mut members = self.members_that_count();
+        members.retain(|member| self.sample.is_none_or(|sample| sample.contains(&member.id)));
+        let verdict = judge::each(&self.verdicts(probe, &members).await);
         ProbeResult { answer_text: verdict.says.clone(), verdict, context: None }
     }
 

@@ -50,7 +50,7 @@ impl SimCluster {
     pub(super) fn count_question(&self, question: &Question) {
         self.count_requests(match question {
             Question::Service { service, members, .. } => self.requests_of_gate(service, members.len(), members.len()),
-            Question::HealthySample { service, members, asked } => {
+            Question::HealthySample { service, members, asked, .. } => {
                 self.requests_of_gate(service, members.len(), asked.len())
             }
             _ => 1,

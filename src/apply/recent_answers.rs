@@ -38,7 +38,8 @@ struct AnswerLedger {
     watches: BTreeMap<InstanceId, Arc<dyn ProcessWatch>>,
     /// Hosts that can't watch a process. Each check asks their instances.
     without_watch: BTreeSet<HostName>,
-    /// Topics whose last check has not held. The next one asks the same instances again, and no further ones.
+    /// Topics whose last check has not held. The next one asks the same instances again in place of the oldest,
+    /// or a long wait would soon ask all of them each time.
     repeated: BTreeSet<(ServiceName, AnswerTopic)>,
 }
 
@@ -77,7 +78,7 @@ impl RecentAnswers {
         let mut ledger = self.ledger();
         let last_has_held = ledger.repeated.insert((service.clone(), topic));
         let answers = ledger.answers.entry(topic).or_default();
-        let mut due = Vec::new();
+        let mut due: Vec<&Instance> = Vec::new();
         let mut answered: BTreeMap<&RoleId, Vec<(Instant, &Instance)>> = BTreeMap::new();
         for member in members.iter().copied() {
             match answers.get(&member.id).filter(is_valid).filter(|_| !is_required(member)) {
@@ -85,11 +86,10 @@ impl RecentAnswers {
                 None => due.push(member),
             }
         }
-        if last_has_held {
-            for mut of_role in answered.into_values() {
-                of_role.sort_by_key(|(asked_at, _)| *asked_at);
-                due.extend(of_role.into_iter().take(RENEWED).map(|(_, member)| member));
-            }
+        for (role, mut of_role) in answered {
+            let repeated = if last_has_held { 0 } else { due.iter().filter(|one| one.id.role == *role).count() };
+            of_role.sort_by_key(|(asked_at, _)| *asked_at);
+            due.extend(of_role.into_iter().take(RENEWED.saturating_sub(repeated)).map(|(_, member)| member));
         }
         for member in &due {
             answers.remove(&member.id);

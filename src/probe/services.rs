@@ -251,7 +251,10 @@ impl Services for Prober {
                 look.service_gate(service, *gate, members, unhealthy).await
             }
             Question::HealthySample { service, members, asked } => {
-                let left_out = members.iter().filter(|id| !asked.contains(id)).cloned().collect();
+                // Probes with `on="latest"` need that instance.
+                let latest = self.changes().latest.get(service).cloned();
+                let is_left_out = |id: &&InstanceId| !asked.contains(id) && latest.as_ref() != Some(id);
+                let left_out = members.iter().filter(is_left_out).cloned().collect();
                 look.service_gate(service, GateKind::Healthy, members, &left_out).await
             }
             Question::Safe { instance, rule } => look.safe(std::slice::from_ref(instance), rule).await,

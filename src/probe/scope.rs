@@ -32,7 +32,7 @@ pub(super) struct ProbeScope<'a> {
     /// Removed instances of the service, which may still run, and may be the only ones that can answer for it: a leader
     /// that leaves leads until it is stopped.
     pub(super) leaving: Vec<&'a Instance>,
-    /// Those of them whose own answers do not count, because they were not healthy before, or have answered lately.
+    /// Those of them whose own answers do not count, because they were not healthy before.
     pub(super) unhealthy: &'a BTreeSet<InstanceId>,
     /// The only members that a probe of each one goes to; `None`: all.
     pub(super) sample: Option<&'a BTreeSet<InstanceId>>,

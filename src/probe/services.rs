@@ -103,6 +103,7 @@ impl Prober {
             members,
             leaving,
             unhealthy: const { &BTreeSet::new() },
+            sample: None,
             subject,
             latest,
             expects_members: false,
@@ -181,13 +182,15 @@ impl Prober {
         kind: GateKind,
         members: &[InstanceId],
         unhealthy: &BTreeSet<InstanceId>,
+        sample: Option<&BTreeSet<InstanceId>>,
     ) -> Result<Verdict, String> {
         let module = &self.service(service)?.module;
         let (gate, word) = match kind {
             GateKind::Healthy => (&module.healthy, ServiceGate::Healthy),
             GateKind::Converged => (&module.converged, ServiceGate::Converged),
         };
-        let scope = ProbeScope { expects_members: true, unhealthy, ..self.scope(self.instances_now(members), None) };
+        let scope =
+            ProbeScope { expects_members: true, unhealthy, sample, ..self.scope(self.instances_now(members), None) };
         match (gate, kind) {
             (Some(gate), _) => match Self::gate(&scope, gate).await {
                 own if own.holds => {
@@ -198,7 +201,8 @@ impl Prober {
             (None, GateKind::Converged) => Ok(judge::holds("the module has no `converged` gate")),
             // Without a gate, a service is healthy when each of its instances serves.
             (None, GateKind::Healthy) => {
-                let members = members.iter().filter(|id| !unhealthy.contains(id));
+                let is_asked = |id: &InstanceId| sample.is_none_or(|sample| sample.contains(id));
+                let members = members.iter().filter(|id| !unhealthy.contains(id) && is_asked(id));
                 let ready = futures::future::join_all(members.map(|id| self.ready(id))).await;
                 Ok(judge::each(&ready.into_iter().collect::<Result<Vec<_>, _>>()?))
             }
@@ -248,14 +252,10 @@ impl Services for Prober {
             Question::Ready(id) => look.ready(id).await,
             Question::Serves { instance, version } => look.serves(instance, version.as_ref()).await,
             Question::Service { service, gate, members, unhealthy } => {
-                look.service_gate(service, *gate, members, unhealthy).await
+                look.service_gate(service, *gate, members, unhealthy, None).await
             }
-            Question::HealthySample { service, members, asked } => {
-                // Probes with `on="latest"` need that instance.
-                let latest = self.changes().latest.get(service).cloned();
-                let is_left_out = |id: &&InstanceId| !asked.contains(id) && latest.as_ref() != Some(id);
-                let left_out = members.iter().filter(is_left_out).cloned().collect();
-                look.service_gate(service, GateKind::Healthy, members, &left_out).await
+            Question::HealthySample { service, members, asked, unhealthy } => {
+                look.service_gate(service, GateKind::Healthy, members, unhealthy, Some(asked)).await
             }
             Question::Safe { instance, rule } => look.safe(std::slice::from_ref(instance), rule).await,
             Question::SafeTogether { instances, rule } => look.safe(instances, rule).await,

@@ -4,6 +4,7 @@ use super::support::{gate, get, http, http_in_turn, id, module, on, prober, read
 use crate::host::{Question, Services};
 use crate::model::{Module, Probe, ProbeOn};
 use crate::plan::GateKind;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
@@ -100,6 +101,9 @@ async fn the_instance_that_became_ready_last_answers_for_each_one() {
     assert!(prober.ask(&of_all(2)).await.holds);
     assert!(prober.ask(&Question::Ready(id(2))).await.holds);
     assert!(prober.ask(&of_all(2)).await.says.contains("store@n2"));
+    let (asked, unhealthy) = ([id(1)].into(), BTreeSet::new());
+    let sample = Question::HealthySample { service: service(), members: members.clone(), asked, unhealthy };
+    assert!(!prober.ask(&sample).await.holds, "a sample narrows only the probes of each instance");
     // What was wrong before a run does not keep it from mending that.
     let unhealthy = prober.unhealthy(&service(), &members).await;
     assert_eq!(unhealthy, [id(1), id(2)].into());

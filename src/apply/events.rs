@@ -3,7 +3,7 @@
 use super::failure_report::FailureReport;
 use super::outcome::ApplyOutcome;
 use super::subject::EventSubject;
-use crate::model::{HostName, InstanceId, ServiceName, ZoneName};
+use crate::model::{HostName, InstanceId, ServiceName, ZoneName, size_in_words};
 use crate::plan::{ActionKind, StepId};
 use serde::{Serialize, Serializer};
 use std::time::Duration;
@@ -38,7 +38,8 @@ pub enum EventKind {
         #[serde(serialize_with = "millis")]
         took: Duration,
     },
-    /// A step waits until `what` is true of the subject; `says` is the last answer.
+    /// A step waits until `what` is true of the subject; `says` is the last answer. With `progress`, the limit counts from
+    /// the last progress, and `waited` may be longer.
     Waiting {
         step: StepId,
         subject: EventSubject,
@@ -48,6 +49,8 @@ pub enum EventKind {
         waited: Duration,
         #[serde(serialize_with = "millis")]
         limit: Duration,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        progress: Option<WaitProgress>,
     },
     /// An operation failed and is tried again.
     Retrying { subject: EventSubject, why: String, attempt: u32, of: u32 },
@@ -88,6 +91,54 @@ pub enum EventKind {
     Interrupting { forced: bool },
     /// The end.
     Ended { outcome: Box<ApplyOutcome> },
+}
+
+/// How far the work is that a step waits for.
+#[derive(Debug, Clone, Serialize)]
+pub struct WaitProgress {
+    /// The time since the last progress, or since the wait began.
+    #[serde(serialize_with = "millis")]
+    pub idle: Duration,
+    /// What is left.
+    pub left: Vec<MeasuredWork>,
+    /// How long that takes at the rates so far.
+    #[serde(serialize_with = "optional_millis")]
+    pub time_left: Option<Duration>,
+}
+
+/// The work of one unit.
+#[derive(Debug, Clone, Serialize)]
+pub struct MeasuredWork {
+    /// What is counted, in the singular.
+    pub unit: String,
+    /// How much is left.
+    pub left: u64,
+    /// The mean rate so far; `None` before the first progress.
+    pub per_hour: Option<u64>,
+}
+
+impl MeasuredWork {
+    /// An amount of this unit in words: `1.5 GiB`, `3 shards`.
+    pub fn amount(&self, amount: u64) -> String {
+        match self.unit.as_str() {
+            "byte" => size_in_words(amount),
+            unit if amount == 1 => format!("1 {unit}"),
+            unit => format!("{amount} {unit}s"),
+        }
+    }
+
+    pub(super) fn time_left(&self) -> Option<Duration> {
+        let seconds = (u128::from(self.left) * 3600).checked_div(self.per_hour?.into())?;
+        u64::try_from(seconds).ok().map(Duration::from_secs)
+    }
+}
+
+#[expect(clippy::ref_option, reason = "serde passes a reference to the field")]
+fn optional_millis<S: Serializer>(value: &Option<Duration>, serializer: S) -> Result<S::Ok, S::Error> {
+    match value {
+        Some(value) => millis(value, serializer),
+        None => serializer.serialize_none(),
+    }
 }
 
 /// Durations as whole milliseconds.

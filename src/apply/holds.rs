@@ -71,7 +71,7 @@ impl InstanceRoll<'_> {
         }
         let subject = EventSubject::Service(self.roll.service.clone());
         let wait = Wait::new(&self.step.id, subject, "serving with the remaining instances", within);
-        self.run.wait_for(&wait, || self.others_serve()).await
+        self.run.wait_for(&Wait { ends_when_interrupted: true, ..wait }, || self.others_serve()).await
     }
 
     async fn others_serve(&self) -> Verdict {

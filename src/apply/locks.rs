@@ -52,6 +52,9 @@ impl Run<'_> {
                 return Err(RunEnd::Locked { host, holder });
             }
             self.free_locks();
+            if self.cancel.is_requested() {
+                return Err(RunEnd::Interrupted);
+            }
             self.tell(EventKind::Waiting {
                 step: StepId("locks".to_owned()),
                 subject: EventSubject::Host(host.clone()),
@@ -59,6 +62,7 @@ impl Run<'_> {
                 says: format!("locked by {holder}"),
                 waited,
                 limit,
+                progress: None,
             })
             .await;
             first = Some(host);

@@ -6,6 +6,7 @@ use super::roll::{Halt, InstanceRoll};
 use super::step_error::Cause;
 use super::stop_safety::stop_limit;
 use crate::desired::Instance;
+use crate::host::AwaitedWork;
 use crate::inventory::Verdict;
 use crate::model::{InstanceId, ServiceName};
 use crate::plan::{ActionKind, Refusal};
@@ -36,6 +37,8 @@ impl MaintenanceRun<'_> {
         let Some(slowest) = rolls.iter().max_by_key(|roll| stop_limit(&roll.instance)) else { return Ok(()) };
         let within = if scrutiny == Scrutiny::Full { stop_limit(&slowest.instance) } else { AFTER_HOOKS };
         let wait = Wait { ends_when_halting: true, ..Wait::new(&host.step, host.subject(), "safe to stop", within) };
+        let services: BTreeSet<&ServiceName> = rolls.iter().map(|roll| &roll.instance.service).collect();
+        let wait = Wait { work: services.into_iter().cloned().map(AwaitedWork::Recovery).collect(), ..wait };
         let check = || async {
             let judged = self.may_stop(rolls, scrutiny).await;
             Verdict { holds: judged.is_ok(), unknown: false, says: judged.err().unwrap_or_default() }

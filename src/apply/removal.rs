@@ -1,24 +1,24 @@
 //! The drain of an instance before its removal. It may take hours, and events tell what is left. The instance is
 //! stopped only when nothing is left on it.
 
-use super::collect_report::seconds;
 use super::events::EventKind;
 use super::gate::Wait;
 use super::mutation::Mutation;
+use super::progress_watch::ProgressWatch;
 use super::run::Run;
 use super::step_error::{Cause, StepError};
 use super::subject::EventSubject;
 use crate::desired::Instance;
-use crate::host::{Op, Question};
+use crate::host::{AwaitedWork, Op, Question, WorkLeft};
 use crate::inventory::printable;
 use crate::model::{Drain, DrainSetting};
 use crate::plan::Step;
 use serde_json::Value;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, sleep_until};
 
-/// How often the rest is read.
+/// How often the rest is read, if its answer comes quickly.
 const EVERY: Duration = Duration::from_secs(1);
 
 /// How long the rest must be unchanged before the module is asked for the reason.
@@ -58,16 +58,25 @@ impl Run<'_> {
     ) -> Result<(), StepError> {
         let services = self.connections.services();
         let subject = EventSubject::Instance(instance.id.clone());
-        let wait = Wait::new(&step.id, subject, "drained", within);
+        let wait = Wait { ends_when_halting: true, ..Wait::new(&step.id, subject, "drained", within) };
         let began = Instant::now();
+        let mut watch = ProgressWatch::new(began, within);
         // Each is written again and again: new data may have come, or the service moves it in batches.
         let mut due: Vec<_> = instance.drain_settings(&drain.sets).into_iter().map(|moved| (moved, began)).collect();
         let (mut last_rest, mut changed_at) = (None, began);
         let mut was_empty = false;
         let mut why = String::new();
         loop {
-            let rest = services.remaining_data(&instance.id).await;
+            let asked = Instant::now();
+            let rest = self.unless_interrupted(&wait, services.remaining_data(&instance.id)).await?;
+            let next_look = wait.next_check(asked, EVERY);
             self.locks_held().await?;
+            let now = Instant::now();
+            if watch.is_due(now) {
+                let reading = self.unless_interrupted(&wait, self.drain_work(instance, rest.as_deref().ok())).await?;
+                watch.see(reading, now, Instant::now());
+            }
+            let is_late = now >= watch.deadline();
             let says = match &rest {
                 Ok(rest) if rest.is_empty() && was_empty => return Ok(()),
                 Ok(rest) => {
@@ -78,7 +87,7 @@ impl Run<'_> {
                     }
                     if last_rest.as_ref() != Some(rest) {
                         (last_rest, changed_at) = (Some(rest.clone()), Instant::now());
-                    } else if !was_empty && changed_at.elapsed() >= AGAIN {
+                    } else if !was_empty && (is_late || changed_at.elapsed() >= AGAIN) {
                         why = services.why_data_remains(&instance.id, rest).await.unwrap_or(why);
                         changed_at = Instant::now();
                     }
@@ -89,13 +98,21 @@ impl Run<'_> {
             if self.is_halting() {
                 return Err(StepError::new(Cause::Halted, "the run ends").answered(says));
             }
-            if began.elapsed() >= within {
-                let why = format!("{} was not drained within {}: {says}", instance.id, seconds(within));
-                return Err(StepError::new(Cause::Gate, why).answered(says));
+            if is_late {
+                return Err(wait.expired(&watch, began.elapsed(), says));
             }
-            self.tell_waiting(&wait, says, began.elapsed()).await;
-            sleep(EVERY).await;
+            self.tell_progress(&wait, says, began.elapsed(), watch.report(Instant::now())).await;
+            self.unless_interrupted(&wait, sleep_until(next_look.min(watch.deadline()))).await?;
         }
+    }
+
+    /// What the module's `progress` tells of a drain, and the number of items that are left, which every drain knows.
+    async fn drain_work(&self, instance: &Instance, rest: Option<&[Value]>) -> WorkLeft {
+        let mut work = self.connections.services().work_left(&AwaitedWork::Drain(instance.id.clone())).await;
+        if let Some(rest) = rest {
+            work.add("item", [(String::new(), rest.len() as u64)]);
+        }
+        work
     }
 
     /// The rules that must hold before a drain begins. A rule without an answer does not hold.

@@ -10,7 +10,7 @@ use super::step_error::{Cause, StepError};
 use super::subject::EventSubject;
 use super::wave_members::{MemberState, WaveMembers};
 use crate::desired::Instance;
-use crate::host::{HookTime, Op};
+use crate::host::{AwaitedWork, HookTime, Op};
 use crate::inventory::HoldKind;
 use crate::model::{Gate, ServiceName};
 use crate::plan::{Action, ActionKind, GateKind, Refusal, Roll, Step, Wave};
@@ -309,6 +309,7 @@ impl InstanceRoll<'_> {
         let twice = self.instance.module.ready.as_ref().is_some_and(Gate::wants_twice);
         let only_waits = matches!(self.roll.actions[..], [Action::AwaitReady { .. }]) && self.roll.rollback.is_none();
         let wait = Wait { twice, ends_when_halting: only_waits, ..self.wait("ready", within) };
+        let wait = Wait { ends_when_interrupted: self.may_leave_unready(), ..wait };
         self.run.wait(&wait, &self.run.serves_current_generation(&self.instance.id)).await
     }
 
@@ -316,6 +317,8 @@ impl InstanceRoll<'_> {
         self.await_wave().await?;
         let twice = self.run.wants_twice(&self.roll.service, GateKind::Healthy);
         let mut wait = Wait { twice, ..self.wait("part of a healthy service", within) };
+        wait.work.push(AwaitedWork::Recovery(self.roll.service.clone()));
+        wait.ends_when_interrupted = !self.restarts();
         if self.has(|action| matches!(action, Action::Withdraw)) {
             // The instance is removed: its process need not live.
             wait.process = None;

@@ -83,6 +83,11 @@ impl InstanceRoll<'_> {
                 report.next = String::from("esplan --diff full    # correct cluster.kdl, then run esapply again");
                 self.run.tell(EventKind::RolledBack { instance: id.clone() }).await;
             }
+            Err(RollbackFailure { trouble, .. }) if trouble.cause == Cause::Halted => {
+                report.then =
+                    format!("{id} was rolled back to {place}; its service was not seen healthy: {}", trouble.why);
+                report.next = String::from("esplan status    # correct cluster.kdl, then run esapply again");
+            }
             Err(RollbackFailure { action, trouble }) => {
                 self.run.put_back_of(&self.step.id, id).await;
                 report.then = format!(

@@ -8,7 +8,7 @@ use super::step_error::{Cause, StepError};
 use super::subject::EventSubject;
 use super::{ApplyOptions, Cancel};
 use crate::desired::{DesiredHost, Instance, Platform};
-use crate::host::{Connections, FailureKind, Host, LockGuard, ObservationRequest, Op};
+use crate::host::{AwaitedWork, Connections, FailureKind, Host, LockGuard, ObservationRequest, Op, WorkLeft};
 use crate::inventory::{HostObservation, Inventory, UndoRecord};
 use crate::model::{Digest, HostName, InstanceId, Name, RoleId, ServiceName};
 use crate::plan::{ActionKind, Plan, Step, StepId, rounds};
@@ -92,9 +92,14 @@ pub(crate) struct RunState {
     pub(crate) last_leader: BTreeMap<ServiceName, InstanceId>,
     /// Instances that were rolled back and are healthy again.
     pub(crate) rolled_back: Vec<InstanceId>,
+    /// The last reading of each progress.
+    pub(crate) readings: BTreeMap<AwaitedWork, LastReading>,
     /// Hosts whose journals were deleted with everything else.
     pub(crate) without_journal: BTreeSet<HostName>,
 }
+
+/// A reading of progress, with the time of its end. It is locked during the next one.
+type LastReading = Arc<tokio::sync::Mutex<Option<(Instant, WorkLeft)>>>;
 
 /// The value to put back of a changed setting.
 #[derive(Debug, Clone)]

@@ -8,7 +8,7 @@ use super::roll::InstanceRoll;
 use super::run::Run;
 use super::step_error::{Cause, StepError};
 use crate::desired::Instance;
-use crate::host::{ProcessState, Question};
+use crate::host::{AwaitedWork, ProcessState, Question};
 use crate::inventory::{ProcessObservation, Verdict};
 use crate::model::InstanceId;
 use crate::plan::{Action, Refusal, Wave};
@@ -28,6 +28,7 @@ pub(super) fn stop_limit(instance: &Instance) -> Duration {
 impl InstanceRoll<'_> {
     /// Waits until the instance may be stopped, and reserves its place in the budget.
     pub(crate) async fn check_safe(&self) -> Result<(), StepError> {
+        self.await_slow_start().await?;
         // A broken instance does not queue: the one whose turn it is may be waiting for this repair.
         let is_broken = self.is_repaired_with_others() && !self.serves().await;
         let _alone = if is_broken { None } else { Some(self.run.safety.lock().await) };
@@ -53,6 +54,7 @@ impl InstanceRoll<'_> {
         judge: impl Fn() -> F,
     ) -> Result<(), StepError> {
         let wait = Wait { ends_when_halting: true, ..Wait::new(&self.step.id, self.subject(), "safe to stop", within) };
+        let wait = Wait { work: vec![AwaitedWork::Recovery(self.roll.service.clone())], ..wait };
         let stopped_member = OnceLock::new();
         let is_decided = || async {
             let verdict = judge().await;

@@ -3,8 +3,8 @@
 use super::coverage::{Coverage, Decided, gate_of, stop_rules};
 use super::text::{Unmet, compare, compare_verdict, has};
 use crate::desired::{Instance, Platform};
-use crate::host::{Question, Services as _};
-use crate::model::{CaseGate, ExpectedText, ExpectedVerdict, InstanceId, Name};
+use crate::host::{AwaitedWork, Question, Services as _};
+use crate::model::{CaseGate, ExpectedText, ExpectedVerdict, InstanceId, Name, WaitKind};
 use crate::plan::GateKind;
 use crate::probe::{GivenAnswers, ProbeRecord, Prober};
 use serde_json::{Value, json};
@@ -181,6 +181,32 @@ impl CaseProbes<'_> {
         let why = self.prober.why_data_remains(id, &remaining).await;
         self.record()?;
         compare_verdict("`stuck`", Some(why.as_deref().unwrap_or("nothing")), &ExpectedVerdict::Fails(part.to_owned()))
+    }
+
+    pub(super) async fn progress(&self, wait: WaitKind, expected: &ExpectedText) -> Unmet {
+        let (id, service) = (self.instance.id.clone(), self.instance.service.clone());
+        let awaited = match wait {
+            WaitKind::Ready => AwaitedWork::Start(id),
+            WaitKind::Healthy => AwaitedWork::Recovery(service),
+            WaitKind::Converged => AwaitedWork::Convergence(service),
+            WaitKind::Drain => AwaitedWork::Drain(id),
+        };
+        let left = self.prober.work_left(&awaited).await;
+        self.record()?;
+        if let Some(why) = left.failure {
+            return Err(format!("the progress can't be read: {why}"));
+        }
+        let mut lines = Vec::new();
+        for (unit, pieces) in &left.by_unit {
+            for (name, amount) in pieces {
+                lines.push(if name.is_empty() {
+                    format!("{unit}: {amount}")
+                } else {
+                    format!("{unit}: {name} = {amount}")
+                });
+            }
+        }
+        compare("the work that is left", &lines.join("\n"), None, expected)
     }
 
     async fn read(&self, setting: &Name) -> Result<Value, String> {

@@ -181,6 +181,7 @@ impl<'a> CaseRun<'a> {
             }
             Expected::Settled(setting, holds) => probes()?.settled(setting, *holds, coverage).await,
             Expected::Drain { left, says, request } => probes()?.drain(*left, says.as_deref(), request).await,
+            Expected::Progress(wait, text) => probes()?.progress(*wait, text).await,
             Expected::Adopt(file, verdict) => self.adopt(instance()?, file, verdict, coverage),
         }
     }

@@ -24,6 +24,7 @@ mod jobs;
 mod json_line;
 mod keys;
 mod launch;
+mod limits;
 mod live;
 mod missing_secrets;
 mod neighbours;

@@ -15,7 +15,7 @@ use super::scheduled::{ScheduledJobs, with_software};
 use super::used_services::UsedNames;
 use super::{
     Acceptance, DesiredFile, DesiredProcess, DesiredService, Inputs, Instance, Platform, adoption, files, generations,
-    host_requirements, hosts, jobs, launch, overruled_keys, systemd,
+    host_requirements, hosts, jobs, launch, limits, overruled_keys, systemd,
 };
 use crate::diag::{Code, Diag, Diagnostics};
 use crate::expr::{Context, Memo, SharedValue, Watched};
@@ -40,8 +40,9 @@ pub(super) fn render(
         Neighbours::of(declaration, drafts.values().filter(|draft| draft.module.process.is_some()), mistakes);
     let jobs = jobs::all(declaration, &drafts, &neighbours, secrets, mistakes);
     let scheduled = ScheduledJobs::of(&jobs);
-    let (instances, objections) = instances(cluster, &drafts, &neighbours, &scheduled, secrets, mistakes);
-    let services = services(&drafts, mistakes);
+    let (mut instances, objections) = instances(cluster, &drafts, &neighbours, &scheduled, secrets, mistakes);
+    let mut services = services(&drafts, mistakes);
+    limits::set(cluster, &mut instances, &mut services);
     let hosts = hosts::all(declaration, &drafts, mistakes);
     Platform {
         cluster: cluster.name.value.clone(),

@@ -2,8 +2,8 @@
 //! answers of services, error messages, lines of logs), so that callers can show and record all of it.
 
 use super::{
-    Claim, CommandProgress, HookTime, Host, HostError, JobEnd, LockGuard, ObservationRequest, Op, ProcessState,
-    ProcessWatch, Question, Services, WantedJournals,
+    AwaitedWork, Claim, CommandProgress, HookTime, Host, HostError, JobEnd, LockGuard, ObservationRequest, Op,
+    ProcessState, ProcessWatch, Question, Services, WantedJournals, WorkLeft,
 };
 use crate::desired::{DesiredHost, DesiredJob, Instance};
 use crate::history::JournalText;
@@ -240,6 +240,15 @@ impl Services for MaskedServices {
 
     async fn why_data_remains(&self, instance: &InstanceId, left: &[serde_json::Value]) -> Option<String> {
         self.services.why_data_remains(instance, left).await.map(|why| self.masker.masked(why))
+    }
+
+    async fn work_left(&self, awaited: &AwaitedWork) -> WorkLeft {
+        let WorkLeft { by_unit, failure } = self.services.work_left(awaited).await;
+        let mut masked = WorkLeft { failure: failure.map(|why| self.masker.masked(why)), ..WorkLeft::default() };
+        for (unit, pieces) in by_unit {
+            masked.add(&unit, pieces.into_iter().map(|(name, amount)| (self.masker.masked(name), amount)));
+        }
+        masked
     }
 
     async fn status(&self, service: &ServiceName) -> Vec<String> {

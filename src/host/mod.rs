@@ -6,9 +6,11 @@
 
 mod command;
 mod masked;
+mod work;
 
 pub use command::{CommandProgress, CommandState};
 pub use masked::{MaskedHost, MaskedServices, Masker};
+pub use work::{AwaitedWork, WorkLeft, WorkPieces};
 
 use crate::desired::{Description, DesiredHost, DesiredJob, Instance, Software};
 use crate::history::JournalText;
@@ -357,6 +359,10 @@ pub trait Services: Send + Sync {
     async fn remaining_data(&self, instance: &InstanceId) -> Result<Vec<serde_json::Value>, String>;
     /// Why that does not get less, if the module knows.
     async fn why_data_remains(&self, instance: &InstanceId, left: &[serde_json::Value]) -> Option<String>;
+    /// The work that is left during a wait, as far as the module knows it.
+    async fn work_left(&self, _awaited: &AwaitedWork) -> WorkLeft {
+        WorkLeft::default()
+    }
     /// Lines for `esplan status`.
     async fn status(&self, service: &ServiceName) -> Vec<String>;
 }

@@ -11,6 +11,7 @@ mod compact;
 mod configs;
 mod folders;
 mod given;
+mod lag;
 mod leftovers;
 mod limits;
 mod metadata;

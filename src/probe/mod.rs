@@ -37,6 +37,7 @@ mod tls;
 mod traffic;
 mod tunnels;
 mod values;
+mod work_left;
 mod zone_losses;
 
 pub use collect::{LOOK_WITHIN, observe_services};

@@ -79,6 +79,7 @@ impl ProbeRequest {
                 let leftovers = declared(wanted.leftovers.as_ref(), render)?.map(kafka::BrokerTask::Leftovers);
                 let task = moves.or(leftovers).or(wanted.elect.then_some(kafka::BrokerTask::Elect));
                 let task = task.or(wanted.folders.then_some(kafka::BrokerTask::Folders));
+                let task = task.or(wanted.lag.then_some(kafka::BrokerTask::Lag));
                 let (apis, spare, quorum, change) = (wanted.apis, wanted.spare, wanted.quorum, wanted.change);
                 let partitions = spare || readers.may_read("partitions");
                 Self::Kafka {
@@ -160,6 +161,7 @@ impl fmt::Display for ProbeRequest {
                 kafka::BrokerTask::Moves(_) => write!(f, "moves of partitions on port {port}"),
                 kafka::BrokerTask::Leftovers(_) => write!(f, "throttles and registrations on port {port}"),
                 kafka::BrokerTask::Folders => write!(f, "log folders on port {port}"),
+                kafka::BrokerTask::Lag => write!(f, "copies that are not in sync on port {port}"),
                 kafka::BrokerTask::Elect => write!(f, "an election of leaders on port {port}"),
             },
             Self::Kafka { port, extras } => match (&extras.broker, &extras.topics) {

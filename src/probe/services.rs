@@ -8,7 +8,7 @@ use super::scope::ProbeScope;
 use super::source::ProbeSource;
 use super::values::{ERROR, ask, ask_for_rule, holds_or_error, own_setting, question, read, status_line, write};
 use crate::desired::{DesiredService, Instance, Platform};
-use crate::host::{HookTime, Question, Services};
+use crate::host::{AwaitedWork, HookTime, Question, Services, WorkLeft};
 use crate::inventory::{Verdict, printable};
 use crate::model::{
     FaultRule, Gate, Hook, InstanceId, KnownFault, Name, SafetyRule, ServiceGate, ServiceName, ServiceSetting,
@@ -92,7 +92,7 @@ impl Prober {
         list
     }
 
-    fn scope<'a>(&'a self, members: Vec<&'a Instance>, subject: Option<&'a Instance>) -> ProbeScope<'a> {
+    pub(super) fn scope<'a>(&'a self, members: Vec<&'a Instance>, subject: Option<&'a Instance>) -> ProbeScope<'a> {
         let service = members.first().map(|member| &member.service);
         let removed = service.into_iter().flat_map(|service| self.platform.removed_of(service));
         let leaving = removed.filter(|one| members.iter().all(|member| member.id != one.id)).collect();
@@ -114,7 +114,7 @@ impl Prober {
     }
 
     /// The scope of a question about an instance. Its probes may use the other members of the service too.
-    fn scope_of<'a>(&'a self, id: &InstanceId) -> Result<(&'a Instance, ProbeScope<'a>), String> {
+    pub(super) fn scope_of<'a>(&'a self, id: &InstanceId) -> Result<(&'a Instance, ProbeScope<'a>), String> {
         let instance = self.instance_now(id).ok_or_else(|| format!("{id} is not declared"))?;
         let service = self.platform.services.get(&instance.service);
         let members =
@@ -124,13 +124,13 @@ impl Prober {
 
     /// The members that probes of a service may use. Removed instances are among them when the question is about one of
     /// them, or when no other instance is declared.
-    fn members<'a>(&'a self, service: &'a DesiredService, is_about_removed: bool) -> Vec<&'a Instance> {
+    pub(super) fn members<'a>(&'a self, service: &'a DesiredService, is_about_removed: bool) -> Vec<&'a Instance> {
         let removed = self.platform.removed_of(&service.name).map(|instance| &instance.id);
         let removed = removed.filter(|_| is_about_removed || service.instances.is_empty());
         self.instances_now(service.instances.iter().chain(removed))
     }
 
-    fn service(&self, name: &ServiceName) -> Result<&DesiredService, String> {
+    pub(super) fn service(&self, name: &ServiceName) -> Result<&DesiredService, String> {
         self.platform.services.get(name).ok_or_else(|| format!("service {name} is not declared"))
     }
 
@@ -370,6 +370,10 @@ impl Services for Prober {
         let result = scope.judge_for(probe, "").await;
         let says = result.context.zip(probe.says.as_ref()).and_then(|(context, says)| context.render(&says.0).ok());
         says.map(|says| printable(says.trim(), ERROR)).filter(|says| !says.is_empty())
+    }
+
+    async fn work_left(&self, awaited: &AwaitedWork) -> WorkLeft {
+        self.read_progress(awaited).await
     }
 
     async fn status(&self, service: &ServiceName) -> Vec<String> {

@@ -1,6 +1,6 @@
 //! Events as text.
 
-use crate::apply::{ApplyOutcome, Event, EventKind, EventSubject, FailureReport, RunEnd};
+use crate::apply::{ApplyOutcome, Event, EventKind, EventSubject, FailureReport, MeasuredWork, RunEnd, WaitProgress};
 use crate::inventory::printable;
 use crate::plan::ActionKind;
 use crate::render::count;
@@ -11,6 +11,9 @@ const ANSWER: usize = 160;
 
 /// Longest text of a problem, in characters.
 const TEXT: usize = 600;
+
+/// After this time without progress an estimate says nothing.
+const STANDS_STILL: Duration = Duration::from_secs(30);
 
 /// An event as lines; empty for events that only live lines show.
 pub(super) fn lines(event: &Event) -> Vec<String> {
@@ -30,6 +33,10 @@ pub(super) fn lines(event: &Event) -> Vec<String> {
         EventKind::StepEnded { step, subject: subject @ (EventSubject::Host(_) | EventSubject::Service(_)), took } => {
             about(subject, format!("{}: done in {}", step.0, short(*took)))
         }
+        EventKind::Waiting { subject, what, says, waited, limit, progress: Some(progress), .. } => about(
+            subject,
+            format!("waits until {what}, {}: {}; {}", short(*waited), work(progress, *limit), printable(says, ANSWER)),
+        ),
         EventKind::Waiting { subject, what, says, waited, limit, .. } => about(
             subject,
             format!("waits until {what}, {} of {}: {}", short(*waited), short(*limit), printable(says, ANSWER)),
@@ -124,6 +131,29 @@ pub fn failure(bundle: &FailureReport, progress: &str) -> Vec<String> {
     lines
 }
 
+/// The progress of a wait: `1.5 GiB left at 40 MiB/s, 3 shards left; about 38s`. When it has stood still for a while, the
+/// limit takes the place of the estimate.
+pub(super) fn work(progress: &WaitProgress, limit: Duration) -> String {
+    let left: Vec<String> = progress.left.iter().map(left_at_rate).collect();
+    let time = match progress.time_left {
+        Some(time_left) if progress.idle < STANDS_STILL.min(limit / 2) => format!("about {}", short(time_left)),
+        _ => format!("{} of {} without progress", short(Duration::from_secs(progress.idle.as_secs())), short(limit)),
+    };
+    if left.is_empty() { time } else { format!("{}; {time}", left.join(", ")) }
+}
+
+fn left_at_rate(work: &MeasuredWork) -> String {
+    let left = work.amount(work.left);
+    let Some(per_hour) = work.per_hour else { return format!("{left} left") };
+    // A whole number below 10 would be too coarse.
+    let (rate, time) = match per_hour {
+        36_000.. => (per_hour / 3600, "s"),
+        600.. => (per_hour / 60, "min"),
+        _ => (per_hour, "h"),
+    };
+    format!("{left} left at {}/{time}", work.amount(rate))
+}
+
 /// A duration as people read it: `0.3s`, `42s`, `12m05s`.
 pub(super) fn short(duration: Duration) -> String {
     let seconds = duration.as_secs();
@@ -145,6 +175,19 @@ mod tests {
     fn durations_are_short() {
         let words = [300, 42_000, 725_000, 7_500_000].map(|millis| short(Duration::from_millis(millis)));
         assert_eq!(words, ["0.3s", "42s", "12m05s", "2h05m"]);
+    }
+
+    #[test]
+    fn a_wait_shows_rates_and_the_time_left_until_it_stands_still() {
+        let measured = |unit: &str, left, per_hour| super::MeasuredWork { unit: unit.to_owned(), left, per_hour };
+        let left = vec![measured("byte", 3 << 29, Some(3600 * (40 << 20))), measured("shard", 1, None)];
+        let time_left = Some(Duration::from_secs(38));
+        let after = |idle| {
+            let progress = super::WaitProgress { idle: Duration::from_secs(idle), left: left.clone(), time_left };
+            super::work(&progress, Duration::from_mins(30))
+        };
+        assert_eq!(after(5), "1.5 GiB left at 40 MiB/s, 1 shard left; about 38s");
+        assert_eq!(after(45), "1.5 GiB left at 40 MiB/s, 1 shard left; 45s of 30m00s without progress");
     }
 
     #[test]

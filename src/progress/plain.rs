@@ -77,7 +77,7 @@ mod tests {
         let (waited, limit) = (Duration::from_secs(at), Duration::from_mins(1));
         let (step, what) = (StepId("roll db@node1".into()), "ready".to_owned());
         let subject = EventSubject::Instance(instance);
-        let what = EventKind::Waiting { step, subject, what, says: says.to_owned(), waited, limit };
+        let what = EventKind::Waiting { step, subject, what, says: says.to_owned(), waited, limit, progress: None };
         Event { at: Duration::from_secs(at), what }
     }
 

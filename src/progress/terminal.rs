@@ -2,7 +2,7 @@
 //! last line is the progress of the run.
 
 use super::eta::Eta;
-use super::lines::short;
+use super::lines::{short, work};
 use super::plain;
 use crate::apply::{Event, EventKind, EventSubject};
 use crate::inventory::printable;
@@ -94,6 +94,13 @@ impl LiveLines {
         match &event.what {
             EventKind::StepBegan { step, subject } => self.line(subject, &step.0, true),
             EventKind::ActionBegan { subject, action, .. } => self.line(subject, action.name(), true),
+            EventKind::Waiting { subject, what, says, limit, progress: Some(progress), .. } => {
+                self.line(
+                    subject,
+                    &format!("until {what}: {}; {}", work(progress, *limit), printable(says, 60)),
+                    false,
+                );
+            }
             EventKind::Waiting { subject, what, says, limit, .. } => {
                 let limit = short(*limit);
                 self.line(subject, &format!("until {what}, at most {limit}: {}", printable(says, 60)), false);

@@ -88,7 +88,18 @@ mod tests {
     fn waiting(seconds: u64, name: &str, waited: u64) -> Event {
         let (step, says, limit) = (StepId("s".into()), String::new(), Duration::from_mins(1));
         let waited = Duration::from_secs(waited);
-        at(seconds, EventKind::Waiting { step, subject: subject(name), what: "healthy".into(), says, waited, limit })
+        at(
+            seconds,
+            EventKind::Waiting {
+                step,
+                subject: subject(name),
+                what: "healthy".into(),
+                says,
+                waited,
+                limit,
+                progress: None,
+            },
+        )
     }
 
     fn began(seconds: u64, name: &str, action: ActionKind) -> Event {

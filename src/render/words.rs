@@ -1,5 +1,6 @@
 //! Numbers, durations and lists as people write them.
 
+pub use crate::model::size_in_words as bytes;
 use std::fmt::Write as _;
 use std::time::Duration;
 
@@ -21,18 +22,6 @@ pub fn duration(value: Duration) -> String {
         }
     }
     text
-}
-
-/// A size: `512 B`, `1.5 KiB`, `240 MiB`.
-pub fn bytes(value: u64) -> String {
-    let units = ["B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"];
-    let (mut whole, mut rest, mut unit) = (value, 0, 0);
-    while whole >= 1024 && unit + 1 < units.len() {
-        (whole, rest, unit) = (whole / 1024, whole % 1024, unit + 1);
-    }
-    let tenth = rest * 10 / 1024;
-    let name = units.get(unit).copied().unwrap_or_default();
-    if whole < 10 && tenth > 0 { format!("{whole}.{tenth} {name}") } else { format!("{whole} {name}") }
 }
 
 /// `1 change`, `2 changes`.

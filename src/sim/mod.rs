@@ -20,6 +20,7 @@ mod placement;
 mod services;
 mod shortcuts;
 mod trace;
+mod work_left;
 mod world;
 
 pub use behaviour::Behaviour;

@@ -4,7 +4,7 @@ use super::SimCluster;
 use super::faults::FaultTime;
 use super::placement::{PLACEMENT_RULE, keeps_enough_copies};
 use super::trace::Effect;
-use crate::host::{HookTime, Question, Services};
+use crate::host::{AwaitedWork, HookTime, Question, Services, WorkLeft};
 use crate::inventory::Verdict;
 use crate::model::{InstanceId, Name, ServiceName};
 use async_trait::async_trait;
@@ -126,6 +126,10 @@ impl Services for SimServices {
 
     async fn why_data_remains(&self, _: &InstanceId, _: &[Value]) -> Option<String> {
         None
+    }
+
+    async fn work_left(&self, awaited: &AwaitedWork) -> WorkLeft {
+        self.cluster.world().settled().work_left(awaited)
     }
 
     async fn status(&self, service: &ServiceName) -> Vec<String> {

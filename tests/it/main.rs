@@ -87,6 +87,7 @@ mod scheduler;
 mod schemas;
 mod search_clients;
 mod secret_files;
+mod slow;
 mod software;
 mod ssh_host;
 mod stand_ins;

@@ -84,6 +84,7 @@ mod secrets;
 mod secured;
 mod secured_clients;
 mod shared;
+mod slow;
 mod ssh;
 mod systemd;
 mod units;

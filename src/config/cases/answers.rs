@@ -200,6 +200,8 @@ pub struct GivenPartition {
     pub messages: i64,
     /// The same in bytes.
     pub bytes: i64,
+    /// The messages that each copy lacks that is not in sync.
+    pub behind: i64,
 }
 
 fn partition() -> Part<GivenPartition, CaseScope> {
@@ -222,9 +224,11 @@ fn partition() -> Part<GivenPartition, CaseScope> {
         messages = prop("messages", of()).or("0"),
         /// The same in bytes.
         bytes = prop("bytes", of()).or("0"),
+        /// The messages that each copy lacks that is not in sync.
+        behind = prop("behind", of()).or("0"),
         => {
             let in_sync = in_sync.unwrap_or_else(|| replicas.clone());
-            GivenPartition { topic, number, leader: or_first(leader, &in_sync), replicas, in_sync, moves_to, min_in_sync, messages, bytes }
+            GivenPartition { topic, number, leader: or_first(leader, &in_sync), replicas, in_sync, moves_to, min_in_sync, messages, bytes, behind }
         }
     }
 }

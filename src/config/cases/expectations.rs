@@ -1,6 +1,7 @@
 //! The nodes of a case that say what must be true.
 
 use super::scope::{CaseScope, literals, target, values_of};
+use crate::config::module::WaitKind;
 use crate::config::read::{
     Node, Part, arg, child, either, kinds_of, later, name, node, of, one_of, parts, prop, span, text,
 };
@@ -83,6 +84,8 @@ pub enum Expected {
         /// What the requests that start the drain have.
         request: ExpectedText,
     },
+    /// The work that is left during a wait.
+    Progress(WaitKind, ExpectedText),
     /// Whether a process with this configuration file can be adopted.
     Adopt(String, ExpectedVerdict),
 }
@@ -167,6 +170,7 @@ pub(super) fn expectations() -> Part<Vec<Expectation>, CaseScope> {
         of_instance("writes", writes).about("Writes a setting. The block describes the request."),
         of_instance("settled", settled).about("Whether a setting is as `settled` wants it."),
         of_instance("drain", drain).about("Starts the drain of the instance. The block describes the requests."),
+        of_instance("progress", progress()).about("The work that is left: a line `UNIT: NAME = AMOUNT` for each piece."),
         of_instance("adopt", adopt).about("Whether a process that was started by hand can be adopted."),
     ];
     kinds_of("expectation", kinds).many()
@@ -184,6 +188,15 @@ fn fault() -> Part<Expected, CaseScope> {
         }),
         text = ExpectedText::parts(),
         => Expected::Fault(fault, found.then_some(text))
+    }
+}
+
+fn progress() -> Part<Expected, CaseScope> {
+    parts! {
+        /// The wait.
+        wait = arg("WAIT", one_of(&WaitKind::WORDS)).needed(),
+        text = needed_text(),
+        => Expected::Progress(wait, text)
     }
 }
 

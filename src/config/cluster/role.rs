@@ -1,6 +1,7 @@
 //! One role after decoding: a module on hosts, with everything that the file sets for it.
 
 use super::hosts::HostSpec;
+use super::limits::RoleLimits;
 use super::role_scope::RoleScope;
 use super::schedules::JobSchedule;
 use super::ssh::login_name;
@@ -47,6 +48,8 @@ pub struct Role {
     pub own_folders: IndexMap<HostName, RoleFolders>,
     /// The ids of its instances, if they are not the numbers of the hosts.
     pub ids: RoleIds,
+    /// Limits of its waits, in place of the module's.
+    pub limits: RoleLimits,
     /// Settings without a parameter, which are written into the service's file unchanged.
     pub free: Vec<FreeEntry>,
     /// When its jobs start by themselves.
@@ -77,6 +80,7 @@ impl Role {
             folders: RoleFolders::default(),
             own_folders: IndexMap::new(),
             ids: RoleIds::default(),
+            limits: RoleLimits::default(),
             free: Vec::new(),
             schedules: Vec::new(),
             versions: IndexMap::new(),

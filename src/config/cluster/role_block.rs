@@ -2,6 +2,7 @@
 
 use super::folders::{data_folders, log_folder};
 use super::free::{check_keys, free_entries};
+use super::limits::{RoleLimits, role_limits};
 use super::named::named_node;
 use super::role::{AdoptSpec, NamedNode, RoleFolders, RunAs};
 use super::role_scope::RoleScope;
@@ -30,6 +31,7 @@ pub(super) enum RoleItem {
     Log(Spanned<String>),
     FirstId(Spanned<u32>),
     Id(Spanned<u32>),
+    Limits(RoleLimits),
     Schedule(JobSchedule),
     Param(Name, Spanned<Value>),
     Named(NamedNode),
@@ -58,6 +60,8 @@ pub(super) static ROLE_BLOCK: LazyLock<Part<Vec<RoleItem>, RoleScope>> = LazyLoc
         log(),
         child("first-id", first_id.map(RoleItem::FirstId))
             .about("The first id, if the ids are not the numbers of the hosts."),
+        child("limits", role_limits().map(RoleItem::Limits))
+            .about("How long a wait may go without progress. A change restarts nothing."),
         child("schedule", schedule().map(RoleItem::Schedule))
             .times(Times::Many)
             .about("Runs a job of the role by itself, on the hosts alone."),

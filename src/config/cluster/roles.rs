@@ -157,6 +157,7 @@ impl RoleDraft<'_> {
                 RoleItem::Data(data) => role.folders = data.or(&role.folders),
                 RoleItem::Log(log) => role.folders.log = Some(log),
                 RoleItem::FirstId(id) => role.ids.first = Some(id),
+                RoleItem::Limits(limits) => role.limits = limits,
                 RoleItem::Schedule(schedule) => role.schedules.push(schedule),
                 RoleItem::Param(name, value) => _ = role.params.insert(name, value),
                 RoleItem::Named(node) => role.named.push(node),
@@ -256,6 +257,7 @@ impl RoleDraft<'_> {
                 | RoleItem::Versions(_)
                 | RoleItem::On(..)
                 | RoleItem::FirstId(_)
+                | RoleItem::Limits(_)
                 | RoleItem::Schedule(_) => {}
             }
         }

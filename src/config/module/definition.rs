@@ -23,6 +23,7 @@ use super::params::params_section;
 use super::phases::Phases;
 use super::probe::{Gate, Probe, StatusLine};
 use super::process::Process;
+use super::progress::ProgressProbe;
 use super::read_lets::named_expression;
 use super::refusals::{DeclarationRules, declaration_rules};
 use super::release::ReleaseNotes;
@@ -134,6 +135,8 @@ node! {
         converged: Option<Gate> = child("converged", Gate::parts()).optional(),
         /// What can be wrong in a service that serves.
         faults: Vec<FaultRule> = fault_rules(),
+        /// How much work is left during a wait. Its limit counts from the last progress.
+        progress: Vec<ProgressProbe> = child("progress", ProgressProbe::parts()).many(),
         /// Conditions before an instance is stopped.
         safe_to_stop: Vec<SafetyRule> = child("safe-to-stop", stop_rules()).or_empty(),
         /// How a service is changed.

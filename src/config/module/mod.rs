@@ -33,6 +33,7 @@ pub(super) mod params;
 mod phases;
 pub(super) mod probe;
 mod process;
+mod progress;
 mod read_lets;
 pub(super) mod reading;
 mod refusals;
@@ -79,6 +80,7 @@ pub use probe::{
     BrokerProbe, Gate, HttpMethod, MetadataProbe, Parse, Probe, ProbeKind, ProbeOn, StatusLine, ValueProbe,
 };
 pub use process::{Process, ProcessLimits};
+pub use progress::{ProgressMeasure, ProgressProbe, WaitKind};
 pub use refusals::{DeclarationRules, ObjectionRule, RefusedDeclaration};
 pub use release::{FixConcern, ModuleFix, ReleaseNotes, Starter};
 pub use requires::{CompatRule, Requirement, RequirementRow};

@@ -182,6 +182,8 @@ node! {
         elect: bool = flag("elect"),
         /// The log folders of the probed broker are `body.folders`; `body` has nothing else.
         folders: bool = flag("folders"),
+        /// `body` has only `lag`: the copies that are not in sync, with the messages that they lack.
+        lag: bool = flag("lag"),
         /// The differences of `topics` or `acls` are removed first; the next `moves` start; `leftovers` are removed.
         change: bool = flag("change"),
     }

@@ -121,6 +121,7 @@ pub(crate) fn module(module: &str) -> Module {
         status: vec![],
         zone_help: None,
         singleton: None,
+        progress: Vec::new(),
         consequences: Vec::new(),
         release: ReleaseNotes::default(),
         jobs: indexmap::IndexMap::default(),

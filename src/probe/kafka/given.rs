@@ -3,6 +3,7 @@
 use super::MetadataExtras;
 use super::admin::Reassignment;
 use super::folders;
+use super::lag;
 use super::limits::given_limits;
 use super::metadata::{ClusterMetadata, LiveBroker, PartitionRow};
 use super::moves::{MoveGoal, MoveSurvey};
@@ -29,6 +30,7 @@ pub(in super::super) fn given_body(metadata: &GivenMetadata, port: u16, extras: 
             let row = |one: &GivenFolder| folders::row(&one.path, one.offline, one.size, one.free);
             return json!({ "folders": metadata.folders.iter().map(row).collect::<Value>() });
         }
+        Some(BrokerTask::Lag) => return json!({ "lag": given_lag(metadata) }),
         None => {}
     }
     let broker = |id: &i64| json!({ "id": id, "host": format!("broker-{id}"), "port": port });
@@ -68,11 +70,19 @@ pub(in super::super) fn given_body(metadata: &GivenMetadata, port: u16, extras: 
     body.into()
 }
 
-/// What the real planner makes of the given partitions.
-fn moves(metadata: &GivenMetadata, goal: &MoveGoal) -> Value {
-    let small = |number: i64| i32::try_from(number).unwrap_or(i32::MAX);
-    let ids = |ids: &[i64]| ids.iter().copied().map(small).collect::<Vec<BrokerId>>();
-    let id = |given: &GivenPartition| PartitionId { topic: given.topic.clone(), number: small(given.number) };
+fn small(number: i64) -> i32 {
+    i32::try_from(number).unwrap_or(i32::MAX)
+}
+
+fn ids(ids: &[i64]) -> Vec<BrokerId> {
+    ids.iter().copied().map(small).collect()
+}
+
+fn id(given: &GivenPartition) -> PartitionId {
+    PartitionId { topic: given.topic.clone(), number: small(given.number) }
+}
+
+fn cluster(metadata: &GivenMetadata) -> ClusterMetadata {
     let row = |given: &GivenPartition| PartitionRow {
         id: id(given),
         leader: small(given.leader),
@@ -80,18 +90,31 @@ fn moves(metadata: &GivenMetadata, goal: &MoveGoal) -> Value {
         in_sync: ids(&given.in_sync),
         error: 0,
     };
+    ClusterMetadata {
+        brokers: ids(&metadata.brokers).into_iter().map(|id| LiveBroker { id, ..LiveBroker::default() }).collect(),
+        controller: small(metadata.controller),
+        partitions: metadata.partitions.iter().map(row).collect(),
+    }
+}
+
+/// What the real planner makes of the given partitions.
+fn moves(metadata: &GivenMetadata, goal: &MoveGoal) -> Value {
     let running = |given: &GivenPartition| {
         let target = given.moves_to.as_ref()?;
         let adding: Vec<i64> = target.iter().copied().filter(|broker| !given.in_sync.contains(broker)).collect();
         Some((id(given), Reassignment { target: ids(target), adding: ids(&adding) }))
     };
-    let cluster = ClusterMetadata {
-        brokers: ids(&metadata.brokers).into_iter().map(|id| LiveBroker { id, ..LiveBroker::default() }).collect(),
-        controller: small(metadata.controller),
-        partitions: metadata.partitions.iter().map(row).collect(),
-    };
+    let cluster = cluster(metadata);
     let survey = MoveSurvey::new(goal, &cluster, &metadata.partitions.iter().filter_map(running).collect());
     survey.body(&survey.plan())
+}
+
+fn given_lag(metadata: &GivenMetadata) -> Value {
+    let cluster = cluster(metadata);
+    lag::body(&cluster, |row, broker| {
+        let given = metadata.partitions.iter().find(|given| id(given) == row.id)?;
+        cluster.is_live(broker).then_some(given.behind)
+    })
 }
 
 fn partition(given: &GivenPartition, with_spare: bool) -> Value {

@@ -15,11 +15,14 @@ const DESCRIBE_LOG_DIRS: i16 = 35;
 const EARLIEST: i64 = -2;
 const LATEST: i64 = -1;
 
+/// In place of a broker's id: a follower answers, too (`ListOffsetsRequest.DEBUGGING_REPLICA_ID`).
+const DEBUGGING_REPLICA: i32 = -2;
+
 /// The numbers of some partitions, by topic.
 pub(super) type PartitionNumbers<'a> = BTreeMap<&'a str, Vec<i32>>;
 
 /// A number for each topic and partition.
-type ByPartition = BTreeMap<(String, i32), i64>;
+pub(super) type ByPartition = BTreeMap<(String, i32), i64>;
 
 /// How many messages are older than a time, in milliseconds since 1970; without one, all messages. Gaps that compaction
 /// has left count, too.
@@ -32,6 +35,27 @@ pub(super) async fn messages_before(
     let first_kept = offsets(stream, partitions, time.map_or(LATEST, |time| time.max(0))).await?;
     let end = offsets(stream, partitions, LATEST).await?;
     Ok(messages_between(&first, &first_kept, &end))
+}
+
+/// The offsets after the last messages of the broker's copies, also of those that it only follows. A copy that it does not
+/// have yet is left out.
+pub(super) async fn ends_of_copies(
+    stream: &mut dyn Stream,
+    partitions: &PartitionNumbers<'_>,
+) -> Result<ByPartition, ProbeError> {
+    let mut says = DEBUGGING_REPLICA.to_be_bytes().to_vec();
+    list(&mut says, partitions, &LATEST.to_be_bytes())?;
+    let answer = send_request(stream, &framed(LIST_OFFSETS, 1, &says)).await?;
+    let mut ends = ByPartition::new();
+    AnswerBytes::of_answer(&answer)?.array(|bytes| {
+        let topic = bytes.text()?;
+        bytes.array(|bytes| {
+            let (partition, code, _time, offset) = (bytes.int32()?, bytes.int16()?, int64(bytes)?, int64(bytes)?);
+            ends.extend((code == 0).then(|| ((topic.clone(), partition), offset)));
+            Ok(())
+        })
+    })?;
+    Ok(ends)
 }
 
 /// A partition without a message after the time has no such offset, and keeps nothing.

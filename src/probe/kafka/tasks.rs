@@ -4,6 +4,7 @@
 use super::admin::{self, ELECT_LEADERS, UNREGISTER_BROKER};
 use super::configs::BROKER;
 use super::folders;
+use super::lag;
 use super::leftovers::{self, DeclaredNodes};
 use super::limits::describe;
 use super::metadata::{ClusterMetadata, PartitionRow};
@@ -29,6 +30,8 @@ pub(in super::super) enum BrokerTask {
     Elect,
     /// The log folders of the probed broker.
     Folders,
+    /// Reads the copies that are not in sync.
+    Lag,
 }
 
 impl BrokerTask {
@@ -50,6 +53,7 @@ impl BrokerTask {
                 json!({"leftovers": leftovers::exchange(&mut *stream, peers, apis, nodes, change).await?})
             }
             Self::Folders => json!({"folders": folders::exchange(&mut *stream, apis).await?}),
+            Self::Lag => json!({"lag": lag::exchange(&mut *stream, peers).await?}),
             Self::Elect => json!({"elected": elect(stream, peers, apis).await?}),
         })
     }

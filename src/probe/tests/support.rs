@@ -144,6 +144,7 @@ pub(super) fn module() -> Module {
         overrides: crate::model::Overrides::default(),
         status: Vec::new(),
         singleton: None,
+        progress: Vec::new(),
         consequences: Vec::new(),
         release: ReleaseNotes::default(),
         jobs: IndexMap::default(),

@@ -183,6 +183,7 @@ pub(crate) fn bare_module(name: &str) -> Module {
         overrides: es_cluster::model::Overrides::default(),
         status: vec![],
         singleton: None,
+        progress: Vec::new(),
         consequences: Vec::new(),
         release: ReleaseNotes::default(),
         jobs: indexmap::IndexMap::default(),

@@ -10,7 +10,7 @@ use crate::platform::spec::{Change, Spec, example};
 use crate::random::interrupted_operations;
 use es_cluster::apply::{Cancel, RunEnd};
 use es_cluster::inventory::{HoldKind, HostObservation, Observation};
-use es_cluster::model::{Batch, HostName, Name, TransportKind};
+use es_cluster::model::{Batch, HostName, Name, TransportKind, ZoneName};
 use es_cluster::plan::Request;
 use es_cluster::sim::{Crash, Effect, FaultTime, Faults, Traced};
 use fleet::{Fleet, Maintained, all_hosts_once, as_fleet, patch};
@@ -221,7 +221,7 @@ fn a_zone_goes_at_once_or_in_parts_with_the_reason() {
         let mut fleet = Fleet::of(&spec).await;
         fleet.platform.rollout.batch = Batch::Zone { up_to: None };
         for (host, zone) in fleet.platform.hosts.values_mut().zip(["a", "b", "b", "c", "c", "c"]) {
-            host.zone = Some(Name::new(zone).expect("a name"));
+            host.zone = Some(ZoneName::new(zone).expect("a name"));
         }
         let run = fleet.finish().await;
         let (hosts, reasons): (Vec<_>, Vec<_>) = run.turns().into_iter().unzip();

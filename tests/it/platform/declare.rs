@@ -182,6 +182,7 @@ pub(crate) fn bare_module(name: &str) -> Module {
         settled: vec![],
         overrides: es_cluster::model::Overrides::default(),
         status: vec![],
+        zone_help: None,
         singleton: None,
         progress: Vec::new(),
         consequences: Vec::new(),

@@ -53,6 +53,9 @@ async fn maintain_hosts(maintenance: &MaintenanceRun<'_>) -> Result<(), Halt> {
     let (run, request) = (maintenance.run, &maintenance.plan.request);
     let mut left = maintenance.hosts().await?;
     for_each(maintenance, &left, MaintainedHost::compare_with_plan).await?;
+    for step in &run.plan.steps {
+        run.note_faults(step).await;
+    }
     for step in run.plan.steps.iter().filter(|step| step.kind.rolls().is_empty()) {
         run.step(step).await?;
         maintenance.count_done(1);

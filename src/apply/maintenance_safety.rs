@@ -7,6 +7,7 @@ use super::step_error::Cause;
 use super::stop_safety::stop_limit;
 use crate::desired::Instance;
 use crate::host::AwaitedWork;
+use crate::host::AwaitedWork;
 use crate::inventory::Verdict;
 use crate::model::{InstanceId, ServiceName};
 use crate::plan::{ActionKind, Refusal};
@@ -36,7 +37,10 @@ impl MaintenanceRun<'_> {
     ) -> Result<(), Halt> {
         let Some(slowest) = rolls.iter().max_by_key(|roll| stop_limit(&roll.instance)) else { return Ok(()) };
         let within = if scrutiny == Scrutiny::Full { stop_limit(&slowest.instance) } else { AFTER_HOOKS };
-        let wait = Wait { ends_when_halting: true, ..Wait::new(&host.step, host.subject(), "safe to stop", within) };
+        let services: BTreeSet<&ServiceName> = rolls.iter().map(|roll| &roll.instance.service).collect();
+        let work = services.into_iter().cloned().map(AwaitedWork::Recovery).collect();
+        let wait =
+            Wait { ends_when_halting: true, work, ..Wait::new(&host.step, host.subject(), "safe to stop", within) };
         let services: BTreeSet<&ServiceName> = rolls.iter().map(|roll| &roll.instance.service).collect();
         let wait = Wait { work: services.into_iter().cloned().map(AwaitedWork::Recovery).collect(), ..wait };
         let check = || async {
@@ -68,7 +72,8 @@ impl MaintenanceRun<'_> {
         }
         let members: BTreeSet<&InstanceId> = rolls.iter().flat_map(|roll| roll.roll.members.iter()).collect();
         let members: Vec<InstanceId> = members.into_iter().cloned().collect();
-        let members = (scrutiny == Scrutiny::Full).then_some(members.as_slice());
+        let is_waived = instances.iter().any(|instance| run.waives_health(&instance.service));
+        let members = (scrutiny == Scrutiny::Full && !is_waived).then_some(members.as_slice());
         let on_one_host = instances.windows(2).all(|pair| matches!(pair, [a, b] if a.id.host == b.id.host));
         if on_one_host && instances.iter().all(|instance| self.plan.judged_alone.contains(&instance.id)) {
             return self.each_may_stop(&instances, members).await;

@@ -7,7 +7,7 @@ use super::maintained_host::MaintainedHost;
 use super::roll::Halt;
 use super::step_error::{Cause, StepError};
 use crate::host::{CommandState, FailureKind, ObservationRequest, Op};
-use crate::inventory::{HostObservation, MaintenanceStage, Verdict, printable};
+use crate::inventory::{HostObservation, MaintenanceStage, printable};
 use crate::plan::{ActionKind, MaintenanceWork};
 use std::collections::VecDeque;
 use std::sync::{Arc, PoisonError};
@@ -148,9 +148,7 @@ impl MaintainedHost<'_> {
             }
             is_away = true;
             run.locks.lock().unwrap_or_else(PoisonError::into_inner).retain(|(host, _)| host != self.name());
-            let within = self.maintenance.plan.request.boot_within;
-            let wait = Wait::new(&self.step, self.subject(), "back from its reboot", within);
-            run.wait_for(&wait, || self.has_returned(boot_id)).await?;
+            self.await_new_boot(boot_id).await?;
             is_away = false;
             Ok(())
         };
@@ -161,13 +159,20 @@ impl MaintainedHost<'_> {
         }
     }
 
-    async fn has_returned(&self, boot_id: &str) -> Verdict {
-        match self.lock_new_boot(boot_id).await {
-            Ok(()) => Verdict { holds: true, unknown: false, says: String::new() },
-            Err(trouble) => {
-                sleep(LOOK_EVERY).await;
-                Verdict { holds: false, unknown: false, says: trouble.why }
+    /// Unlike a gate it does not slow down after a slow answer: that is a host which is still down.
+    async fn await_new_boot(&self, boot_id: &str) -> Result<(), StepError> {
+        let (run, within) = (self.maintenance.run, self.maintenance.plan.request.boot_within);
+        let (wait, began) = (Wait::new(&self.step, self.subject(), "back from its reboot", within), Instant::now());
+        loop {
+            let Err(StepError { why: says, .. }) = self.lock_new_boot(boot_id).await else { return Ok(()) };
+            run.locks_held().await?;
+            if began.elapsed() >= within {
+                let (host, limit) = (self.name(), seconds(within));
+                let why = format!("{host} was not back from its reboot within {limit} (--boot-timeout): {says}");
+                return Err(StepError::new(Cause::Gate, why));
             }
+            run.tell_waiting(&wait, says, began.elapsed()).await;
+            sleep(LOOK_EVERY).await;
         }
     }
 

@@ -65,7 +65,7 @@ impl Run<'_> {
         self.waives_health(service) && rolls.any(is_pending)
     }
 
-    fn waives_health(&self, service: &ServiceName) -> bool {
+    pub(super) fn waives_health(&self, service: &ServiceName) -> bool {
         let service = self.platform.services.get(service);
         service.is_some_and(|service| self.waived(health_waiver(&service.module).as_str()))
     }

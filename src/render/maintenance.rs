@@ -79,9 +79,9 @@ fn groups(maintenance: &MaintenancePlan) -> BTreeMap<(&'static str, Vec<&str>), 
 fn order(maintenance: &MaintenancePlan, platform: &Platform) -> String {
     let rollout = &platform.rollout;
     let canaries = usize::try_from(rollout.canary).unwrap_or(usize::MAX).saturating_sub(maintenance.done.len());
-    let canary = format!("{} first, alone, and healthy for {}", count(canaries, "canary host"), duration(rollout.soak));
+    let canary = format!("{} first, with a soak of {}", count(canaries, "canary host"), duration(rollout.soak));
     let rest = match rollout.batch {
-        Batch::Share(_) => "one host after the other, those with leaders last".to_owned(),
+        Batch::Share(_) => "one host at a time, leaders last".to_owned(),
         Batch::Zone { .. } => "zone by zone, as far as its hosts are safe to stop together".to_owned(),
         Batch::Safe { up_to } => format!("up to {up_to} hosts at a time that are safe to stop together"),
     };
@@ -95,14 +95,17 @@ fn order(maintenance: &MaintenancePlan, platform: &Platform) -> String {
 
 fn steps(maintenance: &MaintenancePlan, work: &MaintenanceWork) -> Vec<String> {
     let request = &maintenance.request;
-    let mut steps = vec!["all its instances safe to stop?".to_owned(), "stop them, in the order above".to_owned()];
+    let mut steps = vec![
+        "wait until all instances of the host are safe to stop".to_owned(),
+        "stop them, in the order above".to_owned(),
+    ];
     if !work.command.is_empty() {
         let command = printable(&work.command_line(), MaintenanceRecord::LONGEST_WORDS);
-        steps.push(format!("run ({}): {command}", duration(request.command_within)));
+        steps.push(format!("run the command (at most {}): {command}", duration(request.command_within)));
     }
     if work.reboot {
-        steps.push(format!("reboot ({})", duration(request.boot_within)));
+        steps.push(format!("reboot (at most {})", duration(request.boot_within)));
     }
-    steps.push("start them, ready, healthy".to_owned());
+    steps.push("start them, and wait until their services are healthy".to_owned());
     steps
 }

@@ -1,7 +1,7 @@
 //! Which steps may begin. Each step counts the steps that it still waits for, so the end of a step costs a look at its
 //! followers only, and not at all that wait.
 
-use crate::plan::{Step, StepId};
+use crate::plan::{Step, StepId, Wave};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The steps of a plan that have not begun, and those that are done.
@@ -16,6 +16,8 @@ pub(super) struct ReadySteps<'p> {
     /// Steps that have not begun, by their place in the plan.
     waiting: BTreeSet<usize>,
     done: BTreeSet<&'p StepId>,
+    /// The place of the step that was taken last.
+    last: Option<usize>,
 }
 
 impl<'p> ReadySteps<'p> {
@@ -31,16 +33,35 @@ impl<'p> ReadySteps<'p> {
             }
         }
         let free = open_needs.iter().enumerate().filter(|(_, open)| **open == 0).map(|(place, _)| place).collect();
-        Self { steps, open_needs, followers, free, waiting: (0..steps.len()).collect(), done: BTreeSet::new() }
+        Self {
+            steps,
+            open_needs,
+            followers,
+            free,
+            waiting: (0..steps.len()).collect(),
+            done: BTreeSet::new(),
+            last: None,
+        }
     }
 
     /// Takes the first step in the plan's order that needs nothing more and is wanted.
     pub(super) fn take(&mut self, wanted: impl Fn(&Step) -> bool) -> Option<&'p Step> {
         let steps = self.steps;
-        let place = self.free.iter().copied().find(|place| steps.get(*place).is_some_and(&wanted))?;
+        let mut places = self.next_of_begun_start().into_iter().chain(self.free.iter().copied());
+        let place = places.find(|place| steps.get(*place).is_some_and(&wanted))?;
+        self.last = Some(place);
         self.free.remove(&place);
         self.waiting.remove(&place);
         steps.get(place)
+    }
+
+    /// The next of some instances that start together, once one of them has begun. They may need each other to get ready, so
+    /// a service that starts beside them must not take the room of the rest.
+    fn next_of_begun_start(&self) -> Option<usize> {
+        let place = self.last? + 1;
+        let (last, next) = (self.steps.get(place - 1)?, self.steps.get(place)?);
+        let is_same_start = next.wave == Some(Wave::Bootstrap) && next.wave == last.wave && next.after == last.after;
+        (is_same_start && self.free.contains(&place)).then_some(place)
     }
 
     /// A step is done: its followers that need nothing else may begin.
@@ -69,7 +90,7 @@ impl<'p> ReadySteps<'p> {
 
 #[cfg(test)]
 mod tests {
-    use super::{BTreeSet, ReadySteps, Step, StepId};
+    use super::{BTreeSet, ReadySteps, Step, StepId, Wave};
     use crate::plan::StepKind;
     use proptest::prelude::*;
     use proptest::test_runner::RngSeed;
@@ -122,6 +143,18 @@ mod tests {
                 prop_assert_eq!(ready.done_count(), done.len());
             }
         }
+    }
+
+    #[test]
+    fn a_start_that_has_begun_goes_on_before_the_next_tier_of_another_service() {
+        // Step 1 is the second tier after step 0; steps 2 and 3 are the voters of another service.
+        let starts = [step(0, &[]), step(1, &[0]), step(2, &[]), step(3, &[])];
+        let starts = starts.map(|step| Step { wave: Some(Wave::Bootstrap), ..step });
+        let mut ready = ReadySteps::new(&starts, true);
+        let take = |ready: &mut ReadySteps<'_>| ready.take(|_| true).map(|step| step.id.0.clone()).expect("a step");
+        assert_eq!([take(&mut ready), take(&mut ready)], ["step 0", "step 2"]);
+        ready.done(&starts[0].id);
+        assert_eq!([take(&mut ready), take(&mut ready)], ["step 3", "step 1"]);
     }
 
     #[test]

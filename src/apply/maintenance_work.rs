@@ -17,6 +17,9 @@ use tokio::time::{Instant, sleep};
 /// The pause between two looks at a command, or at a host that boots.
 const LOOK_EVERY: Duration = Duration::from_millis(500);
 
+/// How long a command has to be silent before the wait for it is shown.
+const SILENCE: Duration = Duration::from_secs(5);
+
 /// How many of the last lines of a failed command are in its report.
 const LAST_LINES: usize = 20;
 
@@ -38,6 +41,7 @@ pub(super) enum WorkEnd {
 #[derive(Default)]
 pub(super) struct CommandOutput {
     read: u64,
+    printed_at: Option<Instant>,
     last_lines: VecDeque<String>,
 }
 
@@ -117,7 +121,9 @@ impl MaintainedHost<'_> {
                 let why = format!("the command has not ended within {} (--command-timeout): {says}", seconds(within));
                 return Err(StepError::new(Cause::Gate, why));
             }
-            run.tell_waiting(&wait, says, began.elapsed()).await;
+            if output.printed_at.unwrap_or(began).elapsed() >= SILENCE {
+                run.tell_waiting(&wait, says, began.elapsed()).await;
+            }
             sleep(LOOK_EVERY).await;
         }
     }
@@ -130,6 +136,7 @@ impl MaintainedHost<'_> {
         if lines.is_empty() {
             return;
         }
+        output.printed_at = Some(Instant::now());
         output.last_lines.extend(lines.iter().cloned());
         output.last_lines.drain(..output.last_lines.len().saturating_sub(LAST_LINES));
         let printed = EventKind::Printed { step: self.step.clone(), subject: self.subject(), lines };
@@ -164,10 +171,13 @@ impl MaintainedHost<'_> {
         let (run, within) = (self.maintenance.run, self.maintenance.plan.request.boot_within);
         let (wait, began) = (Wait::new(&self.step, self.subject(), "back from its reboot", within), Instant::now());
         loop {
-            let Err(StepError { why: says, .. }) = self.lock_new_boot(boot_id).await else { return Ok(()) };
+            let Err(StepError { why: says, cause, .. }) = self.lock_new_boot(boot_id).await else { return Ok(()) };
             run.locks_held().await?;
             if began.elapsed() >= within {
                 let (host, limit) = (self.name(), seconds(within));
+                if cause == Cause::Host(FailureKind::Unreachable) {
+                    run.state().without_journal.insert(host.clone());
+                }
                 let why = format!("{host} was not back from its reboot within {limit} (--boot-timeout): {says}");
                 return Err(StepError::new(Cause::Gate, why));
             }

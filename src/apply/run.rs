@@ -94,7 +94,7 @@ pub(crate) struct RunState {
     pub(crate) rolled_back: Vec<InstanceId>,
     /// The last reading of each progress.
     pub(crate) readings: BTreeMap<AwaitedWork, LastReading>,
-    /// Hosts whose journals were deleted with everything else.
+    /// Hosts whose journals were deleted with everything else, or that have not returned from a reboot.
     pub(crate) without_journal: BTreeSet<HostName>,
 }
 

@@ -66,7 +66,7 @@ fn assert_has(ran: &Ran, parts: &[&str]) {
 }
 
 #[test]
-#[ignore = "a throttled recovery takes a minute"]
+#[ignore = "a throttled recovery takes minutes"]
 fn opensearch_recovers_for_three_times_the_limit_and_is_then_stuck() {
     const ROLE: &str = "opensearch-slow";
     let roles = r#"
@@ -76,23 +76,26 @@ fn opensearch_recovers_for_three_times_the_limit_and_is_then_stuck() {
             config { cluster.routing.allocation.disk.threshold_enabled #false; }
         }"#;
     let lab = converged("slow-search", "opensearch \"2.19.4\"", roles);
+    // On a busy machine an answer may be late, and then the request has already been carried out.
     let send = |method, path: &str, body: &str| {
-        let answer = look::http(method, &lab.address(2), 9200, path, Some(body));
-        assert!(matches!(answer, Some((200 | 201, _))), "{path}: {answer:?}");
+        until(path, Duration::from_mins(3), || {
+            let answer = look::http(method, &lab.address(2), 9200, path, Some(body));
+            answer.is_some_and(|(status, text)| matches!(status, 200 | 201) || text.contains("already_exists"))
+        });
     };
-    send("PUT", "/logs?wait_for_active_shards=2", r#"{"mappings": {"enabled": false}}"#);
-    // Seven megabytes that can't be compressed much: more than a minute at the rate.
+    send("PUT", "/logs", r#"{"mappings": {"enabled": false}}"#);
+    // Ten megabytes that can't be compressed much: 100 seconds at the rate.
     let mut noise = 1_u64;
-    for _ in 0..14 {
+    for id in 0..20 {
         let mut text = String::new();
         for _ in 0..1 << 15 {
             noise = noise.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
             _ = write!(text, "{noise:016x}");
         }
-        send("POST", "/logs/_doc", &format!(r#"{{"text": "{text}"}}"#));
+        send("PUT", &format!("/logs/_doc/{id}?wait_for_active_shards=2"), &format!(r#"{{"text": "{text}"}}"#));
     }
     send("POST", "/logs/_flush", "");
-    set_limits(&lab, ROLE, "healthy=\"9m\"", "healthy=\"20s\"");
+    set_limits(&lab, ROLE, "healthy=\"9m\"", "healthy=\"30s\"");
 
     let slow = restart_without(&lab, ROLE, ["250m", "251m"], "nodes/0/indices").expect(0);
     assert_has(&slow, &["MiB left at ", "1 shard left; about "]);
@@ -100,7 +103,7 @@ fn opensearch_recovers_for_three_times_the_limit_and_is_then_stuck() {
     lab.edit("100k", "1k");
     lab.esapply(&[]).expect(0);
     let stuck = restart_without(&lab, ROLE, ["251m", "252m"], "nodes/0/indices").expect(4);
-    assert_has(&stuck, &["within 20s", "stuck: ", "MiB ([logs][0] on opensearch-slow@node1)"]);
+    assert_has(&stuck, &["within 30s", "stuck: ", "MiB ([logs][0] on opensearch-slow@node1)"]);
 }
 
 /// Lets a broker load a few logs at a time, with pauses that add up to three times the limit.

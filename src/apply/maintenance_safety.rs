@@ -7,7 +7,6 @@ use super::step_error::Cause;
 use super::stop_safety::stop_limit;
 use crate::desired::Instance;
 use crate::host::AwaitedWork;
-use crate::host::AwaitedWork;
 use crate::inventory::Verdict;
 use crate::model::{InstanceId, ServiceName};
 use crate::plan::{ActionKind, Refusal};

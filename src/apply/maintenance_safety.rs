@@ -40,8 +40,6 @@ impl MaintenanceRun<'_> {
         let work = services.into_iter().cloned().map(AwaitedWork::Recovery).collect();
         let wait =
             Wait { ends_when_halting: true, work, ..Wait::new(&host.step, host.subject(), "safe to stop", within) };
-        let services: BTreeSet<&ServiceName> = rolls.iter().map(|roll| &roll.instance.service).collect();
-        let wait = Wait { work: services.into_iter().cloned().map(AwaitedWork::Recovery).collect(), ..wait };
         let check = || async {
             let judged = self.may_stop(rolls, scrutiny).await;
             Verdict { holds: judged.is_ok(), unknown: false, says: judged.err().unwrap_or_default() }

@@ -164,7 +164,10 @@ fn a_fault_is_a_warning_of_an_empty_plan_and_a_line_of_the_status() {
             assert!(plan.steps.is_empty() && plan.refusals.is_empty(), "{plan:?}");
             assert!(plan.warnings[0].message.starts_with(&format!("store: {fault}: a, b")), "{:?}", plan.warnings);
             let status = render::status(&platform, &inventory);
-            assert!(status.text(false).starts_with(&format!("{verdict}  {fault}: {fault}: a, b\n")), "{status:?}");
+            assert!(
+                status.text(false).starts_with(&format!("{verdict}  3 of 3 serve\n  {fault}: {fault}: a, b\n")),
+                "{status:?}"
+            );
             assert_eq!(status.healthy, fault == "single");
         }
     });

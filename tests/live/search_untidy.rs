@@ -88,7 +88,7 @@ fn the_status_shows_blocks_and_full_disks(lab: &Lab) {
 fn a_restart_accepts_the_old_faults_and_not_its_own(lab: &Lab) {
     create(lab, "nowhere", &json!({"routing.allocation.require.disk": "tape"}));
     create(lab, "pinned", &json!({"routing.allocation.require.disk": "fast"}));
-    lab.edit("\"data\"; attr disk=\"fast\"", "\"data\"; attr disk=\"slow\"");
+    lab.edit(r#"node-roles "data"; attr disk="fast""#, r#"node-roles "data"; attr disk="slow""#);
     assert_has(&lab.esplan(&[]).expect(7).text(), &["primary shards are missing: nowhere", "tape", "opensearch.red"]);
 
     let log = lab.controller.with_file_name("apply.log");
@@ -102,6 +102,7 @@ fn a_restart_accepts_the_old_faults_and_not_its_own(lab: &Lab) {
     });
     signal(apply.id(), "KILL");
     apply.wait().expect("gone");
+    assert_has(&lab.esapply(&[]).expect(0).text(), &["have no node: nowhere, pinned, tight"]);
     send(lab, "DELETE", "/nowhere,pinned,archive", &Value::Null);
 }
 
@@ -123,7 +124,7 @@ fn a_manager_with_data_leaves(lab: &Lab) {
     assert!(!refused.contains(".like-security") && !refused.contains("quorum"));
 
     send(lab, "PUT", "/logs/_settings", &json!({"number_of_replicas": 0}));
-    assert_has(&lab.esapply(&[]).expect(0).text(), &["left to move: "]);
+    assert_has(&lab.esapply(&[]).expect(0).text(), &["left to move: ", "logs["]);
     lab.esplan(&["--detailed-exitcode"]).expect(0);
     let get = |path| look::json(&lab.address(1), 9200, path);
     assert_eq!((&get("/_cluster/health")["status"], &get("/logs/_count")["count"]), (&json!("green"), &json!(1)));

@@ -28,8 +28,9 @@ const KAFKA: &str = r#"
     kafka "broker" on="node[1-6]" { process-roles "broker"; heap "250m"; }
 "#;
 
+/// The zone of the manager goes last.
 const OPENSEARCH: &str = r#"
-    opensearch "manager" on="node1" {
+    opensearch "manager" on="node5" {
         node-roles "cluster_manager"; http-port 9210; transport-port 9310; heap "200m"; awareness "manual"
         config { cluster.routing.allocation.disk.threshold_enabled #false; }
     }

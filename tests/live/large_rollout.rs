@@ -2,7 +2,7 @@
 
 use crate::lab::{Lab, alive, signal, until};
 use std::io::{BufRead as _, BufReader};
-use std::process::Stdio;
+use std::process::{Child, Stdio};
 use std::time::Duration;
 
 const INSTANCES: usize = 36;
@@ -14,6 +14,16 @@ rollout { canary 1 soak="0s"; }
 hosts { "node[01-36]" address="{network}.[1-36]" transport="local"; }
 roles { redis on="node[01-36]" { max-memory "8m"; databases 16; } }
 "#;
+
+/// A run that outlived the test would start the instances again.
+struct KilledAtEnd(Child);
+
+impl Drop for KilledAtEnd {
+    fn drop(&mut self) {
+        _ = self.0.kill();
+        _ = self.0.wait();
+    }
+}
 
 #[test]
 #[ignore = "starts 36 supervisors"]
@@ -27,9 +37,9 @@ fn an_instance_that_hangs_or_dies_blocks_the_rollout() {
     let await_stops = |count| until("the rollout", Duration::from_mins(5), || stopped() >= count);
 
     lab.edit("databases 16", "databases 8");
-    let mut apply =
-        lab.command("esapply", &["--yes", "--format", "json"]).stdout(Stdio::piped()).spawn().expect("a run");
-    let mut events = BufReader::new(apply.stdout.take().expect("a pipe")).lines().map_while(Result::ok);
+    let mut command = lab.command("esapply", &["--yes", "--format", "json"]);
+    let mut apply = KilledAtEnd(command.stdout(Stdio::piped()).spawn().expect("a run"));
+    let mut events = BufReader::new(apply.0.stdout.take().expect("a pipe")).lines().map_while(Result::ok);
     let mut await_blame = |number: usize| {
         let (answer, own_step) = (format!("redis@node{number:02}: "), format!("roll redis@node{number:02}"));
         let is_blame = |event: String| event.contains(&answer) && !event.contains(&own_step);
@@ -53,6 +63,4 @@ fn an_instance_that_hangs_or_dies_blocks_the_rollout() {
     let before = stopped();
     await_blame(victim);
     assert!(stopped() <= before + 1 && stopped() < INSTANCES, "{before} before, {} after", stopped());
-    apply.kill().expect("killed");
-    apply.wait().expect("ended");
 }

@@ -1,6 +1,6 @@
 //! Collects what is known about a failure at once, so that an operator sees the reason without a login on the host.
 
-use super::failure_report::FailureReport;
+use super::failure_report::{FailureReport, NOTHING_ELSE};
 use super::run::Run;
 use super::step_error::{Cause, StepError};
 use super::subject::EventSubject;
@@ -45,7 +45,7 @@ impl Run<'_> {
             answer: trouble.answer.as_ref().map(|answer| printable(answer, WIDTH)),
             life,
             log: log.into_iter().take(LINES * 4).map(|line| printable(&line, WIDTH)).collect(),
-            then: "nothing else was changed".to_owned(),
+            then: NOTHING_ELSE.to_owned(),
             next: next_command(&trouble.cause).to_owned(),
         }
     }

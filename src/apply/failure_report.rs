@@ -26,3 +26,17 @@ pub struct FailureReport {
     /// The next command to type.
     pub next: String,
 }
+
+/// How `then` ends after the failure of an instance that changed alone.
+pub(super) const NOTHING_ELSE: &str = "nothing else was changed";
+
+impl FailureReport {
+    /// Says what became of the instances that changed at the same time.
+    pub(super) fn add_others_of_wave(&mut self, failed: usize, changed: usize) {
+        if let Some(own) = self.then.strip_suffix(NOTHING_ELSE) {
+            self.then = format!(
+                "{own}of the others in its wave, {failed} failed and {changed} got through; no further wave was begun"
+            );
+        }
+    }
+}

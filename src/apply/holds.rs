@@ -1,6 +1,6 @@
 //! Holds: the record that an instance is kept stopped or rolled back, and the wait for the instances that remain.
 
-use super::failure_report::FailureReport;
+use super::failure_report::{FailureReport, NOTHING_ELSE};
 use super::gate::Wait;
 use super::mutation::Mutation;
 use super::roll::InstanceRoll;
@@ -99,7 +99,7 @@ impl InstanceRoll<'_> {
         } else {
             ("is stopped and held", "starts it again if the service needs it")
         };
-        report.then = format!("{id} {now}; nothing else was changed");
+        report.then = format!("{id} {now}; {NOTHING_ELSE}");
         report.next = format!("esapply start {id}    # {next}");
     }
 

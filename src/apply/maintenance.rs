@@ -3,7 +3,7 @@
 use super::events::EventKind;
 use super::maintained_host::{MaintainedHost, MaintenanceRun};
 use super::maintenance_choice::next_hosts;
-use super::maintenance_turn::Turn;
+use super::maintenance_turn::MaintenanceTurn;
 use super::outcome::{ApplyOutcome, RunEnd};
 use super::roll::Halt;
 use super::run::Run;
@@ -62,7 +62,7 @@ async fn maintain_hosts(maintenance: &MaintenanceRun<'_>) -> Result<(), Halt> {
     }
     let Some(work) = &request.work else {
         let under_way: Vec<_> = left.iter().filter(|host| host.stage().is_under_way()).collect();
-        Turn::new(maintenance, under_way).abandon().await?;
+        MaintenanceTurn::new(maintenance, under_way).abandon().await?;
         return for_each(maintenance, &left, MaintainedHost::forget).await;
     };
     // All hosts know of it before the first one is done, so that the next run finds it unfinished.
@@ -78,7 +78,7 @@ async fn maintain_hosts(maintenance: &MaintenanceRun<'_>) -> Result<(), Halt> {
             return Err(Halt::Halted);
         }
         let hosts = next_hosts(maintenance, &mut left, is_canary).await?;
-        Turn::new(maintenance, hosts.iter().collect()).take(work, is_canary).await?;
+        MaintenanceTurn::new(maintenance, hosts.iter().collect()).take(work, is_canary).await?;
         finished += hosts.len();
     }
     Ok(())

@@ -16,12 +16,12 @@ use std::sync::Arc;
 use tokio::time::Instant;
 
 /// Hosts that are maintained at the same time.
-pub(super) struct Turn<'t, 'a> {
+pub(super) struct MaintenanceTurn<'t, 'a> {
     maintenance: &'t MaintenanceRun<'t>,
     hosts: Vec<&'t MaintainedHost<'a>>,
 }
 
-impl<'t, 'a> Turn<'t, 'a> {
+impl<'t, 'a> MaintenanceTurn<'t, 'a> {
     pub(super) const fn new(maintenance: &'t MaintenanceRun<'t>, hosts: Vec<&'t MaintainedHost<'a>>) -> Self {
         Self { maintenance, hosts }
     }

@@ -234,10 +234,19 @@ impl Run<'_> {
 
 /// How a batch ends its step. A roll that was only halted must not hide the one that failed.
 fn first_failure(results: Vec<Result<(), Halt>>) -> Result<(), Halt> {
+    let changed = results.iter().filter(|result| result.is_ok()).count();
     let rank = |halt: &Halt| match halt {
         Halt::Failed(_) => 0,
         Halt::Stale(_) => 1,
         Halt::Halted => 2,
     };
-    results.into_iter().filter_map(Result::err).min_by_key(rank).map_or(Ok(()), Err)
+    let mut halts: Vec<Halt> = results.into_iter().filter_map(Result::err).collect();
+    halts.sort_by_key(rank);
+    let failed = halts.iter().filter(|halt| matches!(halt, Halt::Failed(_))).count();
+    let has_others = changed + halts.len() > 1;
+    let Some(mut first) = halts.into_iter().next() else { return Ok(()) };
+    if let (Halt::Failed(report), true) = (&mut first, has_others) {
+        report.add_others_of_wave(failed - 1, changed);
+    }
+    Err(first)
 }

@@ -2,7 +2,7 @@
 //! was left.
 
 use super::events::EventKind;
-use super::failure_report::FailureReport;
+use super::failure_report::{FailureReport, NOTHING_ELSE};
 use super::gate::Wait;
 use super::mutation::Mutation;
 use super::run::Run;
@@ -205,7 +205,7 @@ impl InstanceRoll<'_> {
         } else {
             self.run.put_back_of(&self.step.id, &self.roll.instance).await;
             let left = if disturbed { "the instance was left as it is" } else { "the instance was not changed" };
-            report.then = format!("{left}; nothing else was changed");
+            report.then = format!("{left}; {NOTHING_ELSE}");
             self.report_hold(action, &mut report);
         }
         Halt::Failed(Box::new(report))

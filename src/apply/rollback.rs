@@ -8,7 +8,7 @@
 //! after a controller that died earlier, the next plan continues the adoption, which can go back again.
 
 use super::events::EventKind;
-use super::failure_report::FailureReport;
+use super::failure_report::{FailureReport, NOTHING_ELSE};
 use super::gate::Wait;
 use super::mutation::Mutation;
 use super::roll::InstanceRoll;
@@ -79,7 +79,7 @@ impl InstanceRoll<'_> {
         match went_back {
             Ok(()) => {
                 self.run.state().rolled_back.push(id.clone());
-                report.then = format!("{id} was rolled back to {place} and is healthy again; nothing else was changed");
+                report.then = format!("{id} was rolled back to {place} and is healthy again; {NOTHING_ELSE}");
                 report.next = String::from("esplan --diff full    # correct cluster.kdl, then run esapply again");
                 self.run.tell(EventKind::RolledBack { instance: id.clone() }).await;
             }

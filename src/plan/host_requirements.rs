@@ -25,9 +25,9 @@ const WITHOUT_LIMIT: &str = "TimeoutStopSec=infinity";
 
 /// The rows of the table: for each result, the roles and the hosts that have it.
 #[derive(Default)]
-struct Table(BTreeMap<CheckedRequirement, (BTreeSet<RoleId>, BTreeSet<HostName>)>);
+struct RequirementTable(BTreeMap<CheckedRequirement, (BTreeSet<RoleId>, BTreeSet<HostName>)>);
 
-impl Table {
+impl RequirementTable {
     fn add(&mut self, host: &HostName, role: Option<RoleId>, requirement: CheckedRequirement) {
         let (roles, hosts) = self.0.entry(requirement).or_default();
         roles.extend(role);
@@ -44,7 +44,7 @@ impl Table {
 
 /// What the selected instances need of their hosts, the worst first.
 pub fn requirement_checks(input: &PlanInput<'_>) -> Vec<RequirementCheck> {
-    let mut table = Table::default();
+    let mut table = RequirementTable::default();
     for (name, instances) in input.platform.by_host() {
         let Some((declared, observed)) = input.platform.hosts.get(name).zip(input.host(name)) else { continue };
         let host = RequirementHost::new(input, declared, observed, &instances);

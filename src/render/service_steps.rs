@@ -76,7 +76,7 @@ fn check_rules<'a>(service: &'a ServiceName, rules: &[Name], within: Duration) -
 }
 
 fn at_most(within: Duration) -> String {
-    format!("at most {}", words::duration(within))
+    format!("at most {} without progress", words::duration(within))
 }
 
 fn set_setting<'a>(

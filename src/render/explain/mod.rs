@@ -264,7 +264,7 @@ fn gates(page: &mut ExplainPage, module: &Module) {
     ];
     for (title, gate) in gates {
         if let Some(gate) = gate {
-            page.head(&format!("{title} (waits {} at most)", duration(gate.within)));
+            page.head(&format!("{title} (waits at most {} without progress)", duration(gate.within)));
             lines(page, gate);
         }
     }
@@ -334,7 +334,10 @@ fn change(page: &mut ExplainPage, module: &Module) {
         let ask: Vec<String> = drain.rules.iter().map(|rule| rule.name.to_string()).collect();
         let asked = if ask.is_empty() { String::new() } else { format!(", once {} holds", and(&ask)) };
         let within = duration(drain.within);
-        page.line(2, &format!("an instance is drained before its removal, {within} at most{when}{asked}"));
+        page.line(
+            2,
+            &format!("an instance is drained before its removal, at most {within} without progress{when}{asked}"),
+        );
     }
     if module.by_file {
         page.line(2, "the list of members is in their files: one joins or is removed at a time");

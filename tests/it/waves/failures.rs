@@ -53,6 +53,7 @@ fn a_wave_that_makes_its_service_unhealthy_goes_back_together() {
         let applied = converge(&cluster, &platform, &How::default()).await;
         assert_eq!(waves(&applied), [vec![1], vec![2, 3], vec![4, 5, 6], vec![4, 5, 6]]);
         assert_eq!(rolled_back(&applied), [4, 5, 6].map(node));
+        assert!(applied.failure().then.contains("in its wave, 2 failed and 0 got through"), "{}", applied.report());
         assert_eq!((at_declared(&cluster, &platform), cluster.ready().len()), (vec![1, 2, 3], 9));
         assert!(cluster.setting(&service_name(0), &setting()).is_null());
     });

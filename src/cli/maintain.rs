@@ -29,6 +29,9 @@ const BOOT_PAUSE: Duration = Duration::from_secs(2);
 
 /// Flags of `esapply maintain`.
 #[derive(Debug, Clone, Args)]
+#[command(override_usage = "\
+esapply maintain [OPTIONS] <TARGET>... [--reboot] [-- <COMMAND>...]
+       esapply maintain [OPTIONS] --abandon")]
 #[command(group = ArgGroup::new("work").required(true).multiple(true).args(["reboot", "command", "abandon"]))]
 pub struct MaintainFlags {
     /// A host, `all`, or the hosts of a role or a service. All instances of these hosts are stopped in their turn.

@@ -109,6 +109,9 @@ fn plan_hosts(input: &PlanInput<'_>, request: &MaintenanceRequest, progress: Mai
     } else if !hosts.is_empty() {
         platform_rules::judge_hold_command(&known, &mut safety);
     }
+    if request.work.as_ref().is_some_and(|work| work.reboot) {
+        maintenance_rules::judge_reboots(&known, &hosts, request.controller_boot_id.as_deref(), &mut safety);
+    }
     hosts.retain(|host, _| maintenance_rules::has_something_to_maintain(input, host, &mut safety));
     let tiers = start_order(input, &mut safety);
     let is_disturbed =
@@ -130,9 +133,6 @@ fn plan_hosts(input: &PlanInput<'_>, request: &MaintenanceRequest, progress: Mai
         let waiting = |facts: &&Facts<'_>| hosts.get(&facts.id().host) == Some(&MaintenanceStage::Waiting);
         let waiting: Vec<&Facts<'_>> = instances.iter().copied().filter(waiting).collect();
         unfinished_maintenance::refuse_other_work(input, work, &mut safety);
-        if work.reboot {
-            maintenance_rules::judge_reboots(&known, &hosts, request.controller_boot_id.as_deref(), &mut safety);
-        }
         judged_alone = maintenance_rules::judge_sets(&known, &instances, &mut safety);
         maintenance_rules::judge_instances(&known, &waiting, &members, &mut safety);
         stop_rules::judge(input, &stop_rules::fully_up(&known), &steps, &mut safety);

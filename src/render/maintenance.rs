@@ -38,7 +38,8 @@ pub fn maintenance(maintenance: &MaintenancePlan, platform: &Platform, options: 
         }
     }
     let notes = notes::section(&maintenance.plan, &maintenance.report, &writer);
-    if notes.is_empty() { text } else { format!("{text}\n{notes}") }
+    let gap = if notes.is_empty() { "" } else { "\n" };
+    format!("{}\n{gap}{notes}", text.trim_end())
 }
 
 fn headline(maintenance: &MaintenancePlan) -> String {

@@ -70,6 +70,10 @@ fn typed(arg: &clap::Arg) -> Vec<String> {
 
 /// The required arguments of a command.
 fn needed(command: &Command) -> Vec<String> {
+    // It needs a target and some work, or else `--abandon`.
+    if command.get_name() == "maintain" {
+        return vec!["x".to_owned(), "--reboot".to_owned()];
+    }
     let required = command.get_arguments().filter(|arg| arg.is_required_set());
     required
         .flat_map(|arg| {

@@ -143,6 +143,7 @@ pub(super) fn module() -> Module {
         settled: Vec::new(),
         overrides: crate::model::Overrides::default(),
         status: Vec::new(),
+        zone_help: None,
         singleton: None,
         progress: Vec::new(),
         consequences: Vec::new(),

@@ -147,7 +147,7 @@ pub async fn maintain(
     let end = end_without_steps(plan, platform).filter(|end| *end != RunEnd::Done || maintenance.hosts.is_empty());
     let outcome = match end.or_else(|| refusal_for(&crate::check::check_maintenance(plan, inventory))) {
         Some(end) => ApplyOutcome { end, done: 0, steps: plan.steps.len(), rolled_back: Vec::new() },
-        None => run.maintain(maintenance).await,
+        None => Box::pin(run.maintain(maintenance)).await,
     };
     run.tell(EventKind::Ended { outcome: Box::new(outcome.clone()) }).await;
     outcome

@@ -25,11 +25,11 @@ impl Run<'_> {
         self.tell(EventKind::StepBegan { step: step.id.clone(), subject: subject.clone() }).await;
         self.note_faults(step).await;
         match &step.kind {
-            StepKind::Roll(roll) => self.roll(step, roll).await?,
+            StepKind::Roll(roll) => Box::pin(self.roll(step, roll)).await?,
             StepKind::PickNext { candidates, rule, budget, take, except, together } => {
                 let (except, together) = (except.as_ref(), together.as_ref());
                 let pick = PickStep { candidates, rule: *rule, budget: *budget, take: *take, except, together };
-                self.pick_next(step, &pick).await?;
+                Box::pin(self.pick_next(step, &pick)).await?;
             }
             _ => {
                 if let Err(trouble) = self.single_action(step, &subject).await {

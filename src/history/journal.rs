@@ -186,7 +186,7 @@ impl Journal {
                 }
             }
             JournalRecord::Split { at, why, .. } => {
-                self.splits.push((Duration::from_millis(at), printable(&why, TEXT)))
+                self.splits.push((Duration::from_millis(at), printable(&why, TEXT)));
             }
             JournalRecord::Outcome { at, end, exit, done, steps } => {
                 let (end, took) = (printable(&end, NAME), Duration::from_millis(at));

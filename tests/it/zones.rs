@@ -128,7 +128,7 @@ async fn status(platform: Platform, shards: &[&[u8]], down: &[&str]) -> Status {
     }
     let copies = shards.iter().enumerate().flat_map(|(shard, hosts)| hosts.iter().map(move |host| (shard, host)));
     let row = |(shard, host)| json!({ "index": "logs", "shard": format!("{shard}"), "state": "STARTED", "node": format!("opensearch@node{host}") });
-    let text = Value::from_iter(copies.map(row)).to_string();
+    let text = copies.map(row).collect::<Value>().to_string();
     let content = AnswerContent::Text { to: "/_cat/shards".to_owned(), status: None, headers: <_>::default(), text };
     let down = down.iter().map(ToString::to_string).collect();
     let platform = Arc::new(platform);

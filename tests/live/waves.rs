@@ -93,7 +93,9 @@ fn away_together(instances: &Value) -> Vec<Vec<u8>> {
         }
         last_back = last_back.max(to);
     }
-    waves.iter_mut().for_each(|wave| wave.sort_unstable());
+    for wave in &mut waves {
+        wave.sort_unstable();
+    }
     waves
 }
 

@@ -68,7 +68,9 @@ fn killed_at_every_operation_each_host_is_patched_and_booted_once() {
                 all_hosts_once(&runs, Maintained::commands) && all_hosts_once(&runs, Maintained::reboots),
                 "{crash:?}"
             );
-            runs.iter().for_each(|run| fleet.assert_one_host_at_a_time(&run.trace));
+            for run in &runs {
+                fleet.assert_one_host_at_a_time(&run.trace);
+            }
             assert_eq!(drive::differences(&before, &state(&fleet.cluster, &fleet.platform)), [""; 0], "{crash:?}");
         }
     });

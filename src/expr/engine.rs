@@ -65,6 +65,11 @@ impl SharedValue {
         Self(values.into_iter().map(|value| value.0).collect())
     }
 
+    /// The value of a name in a map.
+    pub fn entry(&self, name: &str) -> Option<Self> {
+        self.0.get_attr(name).ok().filter(|value| !value.is_undefined()).map(Self)
+    }
+
     /// A list without one of its values. It is a view of the list, so one for each value is cheap.
     #[must_use]
     pub fn without(&self, skipped: usize) -> Self {

@@ -4,12 +4,12 @@
 
 use super::{InstanceObservation, Inventory, Observation, ProcessObservation};
 use crate::desired::{About, DesiredHost, DesiredProcess, DesiredService, Instance, Platform};
-use crate::expr::Context;
+use crate::expr::{Context, SharedValue};
 use crate::model::{
     Digest, InstanceId, Module, ModuleName, Name, RoleId, RunAs, SecretRef, ServiceName, Value, Version, ZoneName,
 };
 use indexmap::IndexMap;
-use serde_json::{Map, Value as Json, json};
+use serde_json::{Value as Json, json};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -176,7 +176,7 @@ impl Platform {
         version: &Version,
     ) -> Context {
         let (prefix, role) = (&host.prefix, &id.role);
-        let mut names: Map<String, Json> = about.names.clone();
+        let names = &about.names;
         let label = names.get("instance").and_then(|instance| instance.get("label")).cloned().unwrap_or(Json::Null);
         let of_host = |name: &str| names.get("host").and_then(|host| host.get(name)).cloned().unwrap_or(Json::Null);
         let (number, labels) = (of_host("number"), of_host("labels"));
@@ -184,10 +184,16 @@ impl Platform {
         let zone = host.zone.clone().or_else(|| ZoneName::new(of_host("zone").as_str()?).ok());
         let first = self.services.get(service).and_then(|service| service.instances.first());
         let declared = first.and_then(|first| self.declared.get(first));
-        let of_declared = |name: &str| declared.and_then(|declared| declared.context.get(name));
+        // Shared, not copied: they list all instances, and each changed instance gets such a context.
+        let of_declared = |name: &str| declared.and_then(|declared| declared.context.shared(name));
+        let or_empty = |value: Option<SharedValue>, empty: Json| value.unwrap_or_else(|| SharedValue::new(&empty));
         let none = json!({ "name": service.as_str(), "expected": 0, "instances": [], "by_port": {} });
-        let of_service = of_declared("service").unwrap_or(none);
-        let peers = of_service.get("instances").cloned().unwrap_or_else(|| json!([]));
+        let of_service = or_empty(of_declared("service"), none);
+        let neighbours = [
+            ("peers".to_owned(), or_empty(of_service.entry("instances"), json!([]))),
+            ("services".to_owned(), or_empty(of_declared("services"), json!({}))),
+            ("service".to_owned(), of_service),
+        ];
         let run = format!("{prefix}/run/{role}");
         let known = json!({
             "cluster": { "name": self.cluster.as_str() },
@@ -205,12 +211,10 @@ impl Platform {
                 "data": format!("{prefix}/data/{role}"), "log": format!("{prefix}/log/{role}"), "run": run,
                 "tmp": format!("{run}/tmp"), "conf": format!("{prefix}/conf/{role}"),
             },
-            "service": of_service, "services": of_declared("services").unwrap_or_else(|| json!({})), "peers": peers,
         });
         let used = declared.into_iter().flat_map(|declared| &declared.module.uses);
-        names.extend(used.filter_map(|used| Some((used.name.clone(), of_declared(&used.name)?))));
-        names.extend(known.as_object().cloned().unwrap_or_default());
-        Context::new(&names.into())
+        let used = used.filter_map(|used| Some((used.name.clone(), of_declared(&used.name)?)));
+        Context::new(&names.clone().into()).and(&Context::of(used)).with(&known).and(&Context::of(neighbours))
     }
 }
 

@@ -14,8 +14,8 @@ use tokio::io::{AsyncBufReadExt as _, AsyncRead, AsyncReadExt as _, AsyncWrite, 
 use tokio::sync::{oneshot, watch};
 use tokio::time::{interval, sleep, timeout};
 
-/// Interval of our heartbeats.
-const BEAT_EVERY: Duration = Duration::from_secs(5);
+/// Interval of our heartbeats. Each starts two programs on every locked host, for the whole run.
+const BEAT_EVERY: Duration = Duration::from_secs(10);
 /// After this time without an answer the lock counts as lost. The holder waits as long for our heartbeats.
 const SILENCE: Duration = Duration::from_secs(30);
 /// Longest attempt to take the lock.

@@ -41,5 +41,8 @@ process_id() { ! is_recorded "$1" || echo "$pid $start"; }
 # shellcheck disable=SC2154 # the controller sets `watcher` to the text of watch.py
 await_end() {
     is_recorded "$1" || return 0
-    printf %s "$watcher" | python3 -I -S - "$pid" "$start" "$number > watching" >&3
+    # The path may have a wrapper of a version manager first, which takes ten times as long to start.
+    python=/usr/bin/python3
+    [ -x "$python" ] || python=python3
+    printf %s "$watcher" | "$python" -I -S - "$pid" "$start" "$number > watching" >&3
 }

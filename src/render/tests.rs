@@ -107,7 +107,7 @@ fn the_estimate_compares_waves_with_a_rollout_one_by_one() {
         let millis = if matches!(action, Action::AwaitReady { .. }) { 10_000 } else { 0 };
         durations.note("queue".to_owned(), action.kind().to_string(), Typical { millis, of: 1 });
     }
-    let expected = "at least 40s (90s one by one), judging by earlier runs";
+    let expected = "at least 40s (1m30s one by one), judging by earlier runs";
     assert!(takes(&plan, &durations).is_some_and(|time| time.starts_with(expected)), "{:?}", takes(&plan, &durations));
     let places = RolePlaces::new();
     let shown = ShownPlan { plan: &plan, report: &report, platform: &platform, durations: &durations, places: &places };

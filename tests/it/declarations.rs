@@ -11,7 +11,7 @@ const HEAD: &str = r#"
 cluster "refused" { supervisor "supervisord"; }
 versions { supervisord "4.3.0"; jdk "17.0.9"; zookeeper "3.8.4"; kafka "3.9.2"; }
 secret "word" from="env" "WORD"
-hosts { "node[1-3]" address="10.0.0.[1-3]"; }
+hosts { "node[1-3]" address="10.0.0.[1-3]"; zoned4 address="10.0.0.4" zone="a"; }
 roles {
 "#;
 

@@ -24,6 +24,10 @@ hosts { "node[1-6]" address="10.0.0.[1-6]"; }
 roles {
 "#;
 
+/// A part of [`CLUSTER`], and the same with a zone.
+pub(crate) const HOSTS: &str = r#"address="10.0.0.[1-6]""#;
+pub(crate) const ZONED_HOSTS: &str = r#"address="10.0.0.[1-6]" zone="a""#;
+
 fn folder() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/effects")
 }
@@ -53,7 +57,7 @@ fn needed_by(module: &str, other: &str) -> &'static str {
 
 /// The platform with every module: this one on all of its hosts, with these parameters, and each other one on a single host.
 fn platform(known: &BTreeSet<String>, module: &str, params: &str) -> Platform {
-    let mut text = CLUSTER.to_owned();
+    let mut text = CLUSTER.replace(HOSTS, ZONED_HOSTS);
     for one in known {
         let hosts = match hosts_of(one) {
             hosts if one == module => hosts,

@@ -145,6 +145,11 @@ impl ClusterText {
         self
     }
 
+    pub(super) fn in_a_zone(mut self) -> Self {
+        self.instead.push((crate::effects::HOSTS.to_owned(), crate::effects::ZONED_HOSTS.to_owned()));
+        self
+    }
+
     fn modules(&self) -> BTreeSet<&str> {
         let named = self.versions.keys().chain(self.roles.keys()).chain(self.hosts.keys());
         let mut waiting: Vec<&str> = named.map(String::as_str).chain(["redis"]).collect();

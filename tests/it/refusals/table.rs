@@ -231,7 +231,10 @@ fn upgrades(module: &Arc<Module>, found: &mut Found) {
             continue;
         }
         let platform = |version: &str, key: &str| {
-            ClusterText::default().version(&name, version).role(&name, given[key].as_str().unwrap_or_default())
+            let text = ClusterText::default().version(&name, version);
+            let text = text.role(&name, given[key].as_str().unwrap_or_default());
+            let has_zone = given["zoned"].as_array().is_some_and(|keys| keys.iter().any(|one| one == key));
+            if has_zone { text.in_a_zone() } else { text }
         };
         let finds: Vec<String> =
             given["finds"].as_array().into_iter().flatten().filter_map(|one| one.as_str().map(str::to_owned)).collect();

@@ -83,7 +83,9 @@ fn opensearch_recovers_for_three_times_the_limit_and_is_then_stuck() {
             answer.is_some_and(|(status, text)| matches!(status, 200 | 201) || text.contains("already_exists"))
         });
     };
-    send("PUT", "/logs", r#"{"mappings": {"enabled": false}}"#);
+    // By default the copy of a node that has left is made again only after a minute, which is more than the limit.
+    let at_once = r#""settings": {"unassigned.node_left.delayed_timeout": 0}"#;
+    send("PUT", "/logs", &format!(r#"{{"mappings": {{"enabled": false}}, {at_once}}}"#));
     // Ten megabytes that can't be compressed much: 100 seconds at the rate.
     let mut noise = 1_u64;
     for id in 0..20 {

@@ -16,7 +16,7 @@ fn answer(body: &Value, size: usize) -> Context {
 
 #[test]
 fn json_is_read_as_serde_reads_it() {
-    let wide: String = (0..20).map(|n| format!(r#""k{n}": {n}, "#)).collect();
+    let wide = (0..20).map(|n| format!(r#""k{n}": {n}, "#)).collect::<Vec<_>>().concat();
     let text = format!(
         r#"[{{"b": 1, "a": {{"b": -2, "a": 0.5}}}}, {{"a": 1, "b": 2, "a": "\u00e4"}}, {{{wide}"k3": null}}, {{}}, [], true]"#
     );

@@ -167,10 +167,11 @@ fn cancelled_moves_leave_only_the_throttles_of_others_and_a_controller_is_unregi
     lab.edit("on=\"node[1-4]\"", "on=\"node[1-3]\"");
     kill_apply_when(&lab, "moves", |all| all.iter().any(|one| one.replicas.len() == 4));
     lab.edit("on=\"node[1-3]\"", "on=\"node[1-4]\"");
-    let throttles = kafka.throttles();
-    assert!(throttles.contains(&"follower.replication.throttled.rate=1373".to_owned()), "{throttles:?}");
+    // The plan comes first: the moves end after some 20 seconds, and Kafka's tool may take as long on a busy machine.
     let plan = lab.esplan(&[]).expect(0).text();
     assert!(!plan.contains("leftovers"), "moves that run keep their throttles: {plan}");
+    let throttles = kafka.throttles();
+    assert!(throttles.contains(&"follower.replication.throttled.rate=1373".to_owned()), "{throttles:?}");
 
     let row = |one: &SeenPartition| serde_json::json!({"topic": one.topic, "partition": one.number, "replicas": [1]});
     let moves = serde_json::json!({"version": 1, "partitions": kafka.partitions().iter().map(row).collect::<Vec<_>>()});

@@ -244,3 +244,56 @@ fn a_schedule_places_the_program_that_runs_it() {
     let roles = schedules("params {\n schedule type=\"text\" optional=#true\n", "schedule \"weekly\";");
     assert_eq!(roles, [named("store-hot", 0), named("store", 0)]);
 }
+
+/// A cluster in which `store` has these `brings`, with further roles.
+fn with_brought(brings: &str, roles: &str) -> Loaded {
+    let mut texts = texts();
+    texts.0.insert("etc/cluster.kdl", CLUSTER.replace("roles {\n", &format!("roles {{\n{roles}\n")));
+    texts.0.insert("modules/store.kdl", STORE.replace("    params {\n", &format!("{brings}\n    params {{\n")));
+    let meter = r#"module "meter" {
+        tested "2.0" "1.0"
+        params { level type="int" default=1; }
+        artifact { file "meter.tgz"; }
+    }"#;
+    texts.0.insert("modules/meter.kdl", meter.to_owned());
+    texts.0.insert("modules/other.kdl", r#"module "other" { brings "meter"; }"#.to_owned());
+    texts.0.insert("modules/plain.kdl", r#"module "plain" { doc "Brings nothing."; }"#.to_owned());
+    loaded(&texts)
+}
+
+#[test]
+fn a_brought_role_is_placed_where_its_module_says() {
+    for (brings, roles, expected) in [
+        (r#"brings "meter""#, r#"plain on="box""#, "node1 node2 node3 node4"),
+        (r#"brings "meter" on="all""#, r#"plain on="box""#, "box node1 node2 node3 node4"),
+        (r#"brings "meter" on="all""#, "", "node1 node2 node3 node4"),
+        (r#"brings "meter" beside="plain""#, r#"plain on="box""#, "box"),
+        (r#"brings "meter" beside="plain""#, "", ""),
+        (r#"brings "meter" when="heap > 1073741824""#, "", "node3 node4"),
+        (r#"brings "meter" on="all" when="extra""#, "", ""),
+        (r#"brings "other" beside="plain""#, r#"plain on="box""#, "box"),
+        (r#"brings "meter""#, r#"meter "a" on="box"; meter "b" on="node2""#, "box node1 node2 node3 node4"),
+    ] {
+        let Loaded { cluster, modules, .. } = with_brought(brings, roles);
+        let meters = cluster.roles.iter().filter(|role| role.module.as_str() == "meter");
+        let mut hosts: Vec<&str> = meters.flat_map(|role| &role.hosts).map(|host| host.as_str()).collect();
+        hosts.sort_unstable();
+        assert_eq!(hosts.join(" "), expected, "{brings}; {roles}");
+        assert_eq!(modules.keys().any(|name| name.as_str() == "meter"), !hosts.is_empty(), "{brings}: what is pinned");
+    }
+}
+
+#[test]
+fn a_brought_role_has_the_newest_tested_version_and_a_declaration_goes_first() {
+    let meters = |roles: &str| {
+        let cluster = with_brought(r#"brings "meter""#, roles).cluster;
+        let described = |role: &crate::model::Role| {
+            let version = version_of(&cluster, role, &role.module.value).expect("a version");
+            format!("{version} on {} hosts, {} set", role.hosts.len(), role.params.len())
+        };
+        cluster.roles.iter().filter(|role| role.module.as_str() == "meter").map(described).collect::<Vec<_>>()
+    };
+    assert_eq!(meters(""), ["2.0 on 4 hosts, 0 set"]);
+    assert_eq!(meters(r#"meter on="node1" { level 2; version "1.0"; }"#), ["1.0 on 4 hosts, 1 set"]);
+    assert!(meters(r#"meter external="10.0.0.1" { version "1.0"; }"#).is_empty());
+}

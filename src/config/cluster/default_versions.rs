@@ -1,5 +1,6 @@
-//! Versions that `cluster.kdl` may leave out: of the supervisor, and of software that other modules require. The newest
-//! tested one that fits all of them is used, or else each role gets the newest one that fits it.
+//! Versions that `cluster.kdl` may leave out: of the supervisor, and of software that other modules require or bring.
+//! The newest tested one that fits all of them is used, or else each role gets the newest one that fits it. The lists
+//! of tested versions are in the pinned modules, so another release chooses the same.
 
 use super::compat::{accepts, needs_version};
 use super::merge::version_of;
@@ -15,6 +16,8 @@ use std::sync::Arc;
 
 /// Adds them to the declared versions. Where no tested version fits, the version stays missing.
 pub(super) fn add(cluster: &mut Cluster, modules: &IndexMap<ModuleName, Arc<Module>>) {
+    // First, because what they require depends on their versions.
+    add_brought(cluster, modules);
     let (mut defaults, mut of_roles) = (Vec::new(), Vec::new());
     let mut undeclared = BTreeSet::new();
     for (name, module) in modules {
@@ -45,6 +48,19 @@ pub(super) fn add(cluster: &mut Cluster, modules: &IndexMap<ModuleName, Arc<Modu
     }
     for (name, version, place) in defaults {
         cluster.versions.insert(name, declared_at(version, place));
+    }
+}
+
+fn add_brought(cluster: &mut Cluster, modules: &IndexMap<ModuleName, Arc<Module>>) {
+    let in_use = cluster.roles.iter().chain(&cluster.external).filter_map(|role| modules.get(&role.module.value));
+    let brought: BTreeSet<&ModuleName> =
+        in_use.flat_map(|module| &module.brings).map(|role| &role.module.value).collect();
+    for role in cluster.roles.iter().filter(|role| brought.contains(&role.module.value)) {
+        let name = &role.module.value;
+        let module = modules.get(name).filter(|module| needs_version(module) && !role.versions.contains_key(name));
+        if let Some(newest) = module.and_then(|module| module.release.tested.first()) {
+            cluster.versions.entry(name.clone()).or_insert_with(|| declared_at(newest.clone(), role.module.span));
+        }
     }
 }
 

@@ -7,6 +7,7 @@ mod allow;
 mod attached;
 mod authorities;
 mod batch;
+mod brings;
 mod certificate_files;
 mod checks;
 mod compat;

@@ -13,7 +13,7 @@ use super::roles::{self, RoleDraft, roles_section};
 use super::rollout::rollout_section;
 use super::secrets::secrets_section;
 use super::versions::{self, versions_section};
-use super::{allow, attached, checks, compat, default_versions, given, merge, scheduler};
+use super::{allow, attached, brings, checks, compat, default_versions, given, merge, scheduler};
 use crate::config::Files;
 use crate::config::module::Module;
 use crate::config::module::library::{self, Library, ModuleFile};
@@ -126,7 +126,6 @@ pub(crate) fn read_cluster(
             None => cx.report(no_module(supervisor.as_str(), supervisor.span, &names)),
         }
     }
-    library.cycles(cx);
     let finish = |draft: RoleDraft<'_>| {
         let name = &draft.role.module.value;
         let scope =
@@ -135,6 +134,8 @@ pub(crate) fn read_cluster(
     };
     let mut roles: Vec<Role> = drafts.into_iter().map(finish).collect();
     scheduler::add_scheduler(&mut roles, &mut library, cx, sources);
+    brings::add_brought_roles(&mut roles, &mut library, cx, sources);
+    library.cycles(cx);
     let attached = attached::read(&mut roles, &library, &tree, files, cx);
     let mut certificates = CertificateFiles::new(&tree, files, cx);
     certificates.read_roles(&mut roles, &library);

@@ -1,12 +1,13 @@
 //! The role that runs scheduled jobs on their hosts.
 
+use super::brings::place;
 use super::role::Role;
 use crate::config::module::library::Library;
 use crate::config::read::Cx;
 use crate::config::read::report::{duplicate, no_module};
 use crate::diag::{Sources, Span, Spanned};
-use crate::primitives::{HostName, ModuleName, Name, RoleId, ServiceName};
-use indexmap::{IndexMap, IndexSet};
+use crate::primitives::{ModuleName, Name};
+use indexmap::IndexMap;
 
 /// The module that runs scheduled jobs. Its role needs no declaration; one that is declared sets its parameters.
 const SCHEDULER: &str = "scheduler";
@@ -30,24 +31,13 @@ pub(super) fn add_scheduler(roles: &mut Vec<Role>, library: &mut Library<'_>, cx
     else {
         return;
     };
-    let hosts: IndexSet<HostName> = with_schedule.flat_map(|role| &role.hosts).map(|host| host.value.clone()).collect();
-    let hosts = hosts.into_iter().map(|host| Spanned::new(host, first));
-    if let Some(declared) = roles.iter_mut().find(|role| role.module.as_str() == SCHEDULER) {
-        let known: IndexSet<HostName> = declared.hosts.iter().map(|host| host.value.clone()).collect();
-        declared.hosts.extend(hosts.filter(|host| !known.contains(&host.value)));
-        return;
-    }
+    let Ok(module) = ModuleName::new(SCHEDULER) else { return };
     let names: Vec<&str> = library.names.iter().map(String::as_str).collect();
-    let (Ok(module), Ok(id), Ok(service)) =
-        (ModuleName::new(SCHEDULER), RoleId::new(SCHEDULER), ServiceName::new(SCHEDULER))
-    else {
-        return;
-    };
     if !names.contains(&SCHEDULER) {
         cx.report(no_module(SCHEDULER, first, &names));
         return;
     }
     library.need(&module, cx, sources);
-    let implied = Role::new(id, Spanned::new(module, first), service, first);
-    roles.push(Role { hosts: hosts.collect(), ..implied });
+    let hosts = with_schedule.flat_map(|role| &role.hosts).map(|host| host.value.clone()).collect();
+    place(roles, &Spanned::new(module, first), hosts, cx);
 }

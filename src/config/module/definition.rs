@@ -2,6 +2,7 @@
 
 use super::adopt::Recognition;
 use super::artifact::{Artifact, Plugins};
+use super::brings::{BroughtRole, has_one_place};
 use super::client::ClientSpec;
 use super::connection::Connection;
 use super::consequences::{ConsequenceRule, consequence_rules};
@@ -61,6 +62,8 @@ node! {
         requires: Vec<Requirement> = requirement().many(),
         /// The parameters of a role.
         params: IndexMap<Name, Param> = params_section().listed().and_then(|(), _, scope| Some(checked_params(scope))),
+        /// A role that comes with each role of this module.
+        brings: Vec<BroughtRole> = child("brings", BroughtRole::parts().check(has_one_place)).many(),
         /// Sources of the software, in order. All must have the same layout.
         artifact: Option<Artifact> = child("artifact", Artifact::parts()).optional(),
         /// Plugins, installed into the folder of the software.

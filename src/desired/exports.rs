@@ -169,7 +169,7 @@ impl Exporter {
     /// A service that is asked over HTTP whether it is ready also serves its clients over HTTP.
     fn schemes_of_probes(&self) -> Schemes {
         let mut probes = self.module.ready.iter().flat_map(|gate| &gate.probes);
-        let has_http = probes.any(|probe| matches!(probe.kind, ProbeKind::Http { .. }));
+        let has_http = probes.any(|probe| probe.of.is_none() && matches!(probe.kind, ProbeKind::Http { .. }));
         Schemes::new(if has_http { "http" } else { "tcp" }, None)
     }
 

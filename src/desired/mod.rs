@@ -13,6 +13,7 @@ mod draft;
 mod escape;
 mod expand;
 mod exports;
+mod external;
 mod file;
 mod files;
 mod free;
@@ -57,6 +58,7 @@ pub use client::{ClientAccess, ClientChoice, NoAccess};
 pub use description::{Description, DescriptionOrigin, DescriptionRecord, NewerDescription};
 pub use disks::{DiskPart, Disks};
 pub use expand::{expand, without_refusals};
+pub use external::ExternalInstance;
 pub use file::{DesiredFile, FilePlace, FileSettings};
 pub use host_requirements::HostRequirement;
 pub use incomplete::IncompleteSoftware;
@@ -103,6 +105,8 @@ pub struct Platform {
     pub removed: BTreeMap<InstanceId, Instance>,
     /// Declared instances that still run on other ports, with these ports; see [`Platform::with_observed`].
     pub running_elsewhere: BTreeMap<InstanceId, Instance>,
+    /// The instances of external roles.
+    pub external: BTreeMap<InstanceId, ExternalInstance>,
     /// The certificates of instances with `tls` on their hosts; see [`Platform::with_observed`].
     pub observed_certificates: BTreeMap<InstanceId, ObservedCertificates>,
     /// Services by name. A service with only removed instances has an empty list.

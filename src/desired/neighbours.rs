@@ -5,6 +5,7 @@ use super::context::{params_for_others, snake};
 use super::declaration::Declaration;
 use super::draft::InstanceDraft;
 use super::exports::{EndpointWithAccount, Exporter};
+use super::external::ExternalInstance;
 use super::used_services::{Providers, UsedNames};
 use crate::config::{params_of, ports_of, template_params, version_of, with_nodes_of_ports};
 use crate::diag::Diagnostics;
@@ -26,6 +27,8 @@ pub(super) struct Neighbours {
     modules: BTreeMap<String, SharedValue>,
     services: BTreeMap<ServiceName, ServiceValues>,
     providers: Providers,
+    /// The instances of external roles.
+    pub(super) external: BTreeMap<InstanceId, ExternalInstance>,
     none: SharedValue,
 }
 
@@ -68,7 +71,8 @@ impl Neighbours {
             places.insert(draft.id.clone(), members.all.len());
             members.add(draft, entry);
         }
-        for (module, entry) in external(declaration, &mut providers, mistakes) {
+        let mut external = BTreeMap::new();
+        for (module, entry) in external_entries(declaration, &mut providers, &mut external, mistakes) {
             modules.entry(snake(module.as_str())).or_default().push(entry);
         }
         let mut clients = providers.clients(drafts.values());
@@ -81,6 +85,7 @@ impl Neighbours {
             modules: modules.into_iter().map(|(name, entries)| (name, SharedValue::list(entries))).collect(),
             services: services.collect(),
             providers,
+            external,
             none: SharedValue::list([]),
         }
     }
@@ -177,10 +182,12 @@ fn exporter(cluster: &Cluster, draft: &InstanceDraft<'_>) -> Option<Exporter> {
     })
 }
 
-/// The instances that es_cluster does not manage, as templates see them, each with its module. Adds them to `providers`.
-fn external(
+/// The instances that es_cluster does not manage, as templates see them, each with its module. Adds them to `providers`
+/// and `instances`.
+fn external_entries(
     Declaration { cluster, modules, .. }: Declaration<'_>,
     providers: &mut Providers,
+    instances: &mut BTreeMap<InstanceId, ExternalInstance>,
     mistakes: &mut Diagnostics,
 ) -> Vec<(ModuleName, SharedValue)> {
     let mut entries = Vec::new();
@@ -221,6 +228,8 @@ fn external(
                 SharedValue::merged([exports, for_others.clone(), SharedValue::new(&no_tls), SharedValue::new(&own)]);
             entries.push((role.module.value.clone(), entry));
             providers.add(&role.module.value, &role.service, endpoints);
+            let instance = ExternalInstance::new(role, &exporter, ports.clone().into_iter().collect());
+            instances.extend(instance.map(|one| (one.instance.id.clone(), one)));
         }
     }
     entries

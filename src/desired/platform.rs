@@ -52,6 +52,7 @@ pub(super) fn render(
         declared: instances,
         removed: BTreeMap::new(),
         running_elsewhere: BTreeMap::new(),
+        external: neighbours.external,
         observed_certificates: BTreeMap::new(),
         services,
         secrets: secrets.iter().map(|(name, secret)| (name.clone(), secret.clone())).collect(),

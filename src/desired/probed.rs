@@ -2,7 +2,7 @@
 
 use super::Instance;
 use crate::expr::ExprError;
-use crate::model::{DrainSetting, Expr, Probe, ProbeKind};
+use crate::model::{DrainSetting, Expr, Probe, ProbeKind, ServiceName};
 use serde_json::{Value, json};
 
 impl Instance {
@@ -51,9 +51,20 @@ impl Instance {
         self.context.with(&json!({ "to_port": port })).render(&address.0).ok()
     }
 
-    /// Whether a probe is about this instance. It is not if the instance does not listen on the probe's port, by the
-    /// condition that the module has for it. A program is about all instances, unless it names a port.
+    /// The service that has this name in its module's `uses`; `None` if an optional one is not declared.
+    pub fn used_service(&self, name: &str) -> Option<ServiceName> {
+        let service = self.context.eval(&format!("{name}.service if {name} else none")).ok()?;
+        ServiceName::new(service.as_str()?).ok()
+    }
+
+    /// Whether a probe of its module is about this instance. One with `of` is, if that service is declared.
     pub fn is_probed_by(&self, probe: &Probe) -> bool {
+        probe.of.as_ref().map_or_else(|| self.listens_for(probe), |name| self.used_service(name).is_some())
+    }
+
+    /// Whether it listens on the port of a probe, by the condition that the module has for it. A program needs no port,
+    /// unless it names one.
+    pub fn listens_for(&self, probe: &Probe) -> bool {
         if matches!(probe.kind, ProbeKind::Exec { .. }) && probe.port.is_none() {
             return true;
         }

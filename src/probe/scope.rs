@@ -1,12 +1,14 @@
 //! Which instances a probe is sent to, and the verdict over their answers.
 
 use super::answer::{ProbeError, entry};
+use super::dial::DialError;
 use super::judge::{self, ProbeAnswer};
 use super::readers::AnswerReaders;
 use super::reply::Reply;
 use super::request::ProbeRequest;
+use super::running::RunningInstances;
 use super::source::ProbeSource;
-use super::target::ProbedInstance;
+use super::target::{AskingClient, ProbedInstance, hosts_to_reach};
 use super::traffic::TrafficWatch;
 use crate::desired::{Instance, Platform};
 use crate::expr::{Context, SharedValue};
@@ -20,6 +22,9 @@ use std::collections::BTreeSet;
 /// Most instances that are probed at the same time.
 const AT_ONCE: usize = 16;
 
+/// From how many hosts an external instance is tried, if the first ones can't be reached.
+const MOST_HOSTS: usize = 3;
+
 pub(super) const NO_INSTANCE: &str = "no instance can be probed";
 
 /// What a question needs for its probes: the instances, and the names that expressions see beside the answers.
@@ -27,6 +32,7 @@ pub(super) const NO_INSTANCE: &str = "no instance can be probed";
 pub(super) struct ProbeScope<'a> {
     pub(super) platform: &'a Platform,
     pub(super) source: &'a ProbeSource,
+    pub(super) running: &'a RunningInstances,
     /// Instances that may be probed, by name.
     pub(super) members: Vec<&'a Instance>,
     /// Removed instances of the service, which may still run, and may be the only ones that can answer for it: a leader
@@ -40,6 +46,8 @@ pub(super) struct ProbeScope<'a> {
     pub(super) subject: Option<&'a Instance>,
     /// The instance of the service that this run has last seen become ready.
     pub(super) latest: Option<&'a Instance>,
+    /// The instance that asks, if the members are those of a service that it uses.
+    pub(super) client: Option<AskingClient<'a>>,
     /// Whether `service.expected` is the number of members, and not the declared number of instances.
     pub(super) expects_members: bool,
     /// Whether only a successful answer is judged. For a safety rule, an error has no rows, and no rows look safe.
@@ -88,7 +96,34 @@ impl<'a> ProbeScope<'a> {
             return None;
         }
         let members = self.members.iter().copied().filter(|member| member.is_probed_by(probe)).collect();
-        Some(Self { members, leaving: self.leaving.clone(), names: self.names.clone(), ..*self })
+        Some(Self { members, ..self.clone() })
+    }
+
+    /// The scope with the instances of the service that a probe names in `of`; `None` for a probe of the service itself.
+    fn of_used_service(&self, probe: &Probe) -> Option<Self> {
+        let asking = self.subject.or(self.members.first().copied())?;
+        let name = asking.used_service(probe.of.as_ref()?)?;
+        let ours = self.platform.services.get(&name).into_iter().flat_map(|service| &service.instances);
+        let mut members: Vec<_> = ours.filter_map(|id| self.running.now(self.platform, id)).collect();
+        members.extend(self.platform.external_of(&name));
+        members.retain(|member| member.listens_for(probe));
+        let others = self.members.iter().copied().filter(|member| member.id != asking.id);
+        let hosts = std::iter::once(asking).chain(others).filter_map(|one| self.platform.hosts.get(&one.id.host));
+        let client = AskingClient {
+            context: self.context(asking, AnswerReaders::of(probe, self.reader)),
+            hosts: hosts.take(MOST_HOSTS).collect(),
+        };
+        Some(Self {
+            members,
+            leaving: Vec::new(),
+            unhealthy: const { &BTreeSet::new() },
+            sample: None,
+            subject: None,
+            latest: None,
+            client: Some(client),
+            names: self.names.clone(),
+            ..*self
+        })
     }
 
     /// Sends the probe to the instances that it names, and judges their answers. Instances that do not listen on its
@@ -112,6 +147,10 @@ impl<'a> ProbeScope<'a> {
     }
 
     async fn judge_members(&self, probe: &Probe) -> ProbeResult {
+        self.of_used_service(probe).as_ref().unwrap_or(self).judge_chosen(probe).await
+    }
+
+    async fn judge_chosen(&self, probe: &Probe) -> ProbeResult {
         match (probe.on, self.subject) {
             (ProbeOn::SelfInstance, Some(subject)) => self.judge_reply(probe, &self.send(probe, subject).await),
             // A question about a service has no *self*: one answer is enough.
@@ -128,6 +167,9 @@ impl<'a> ProbeScope<'a> {
 
     /// The context of expressions: that of the instance that the question is about, else of the probed one.
     fn context(&self, probed: &Instance, readers: AnswerReaders<'_>) -> Context {
+        if let Some(client) = &self.client {
+            return client.context.clone();
+        }
         let instance = self.subject.unwrap_or(probed);
         let mut names = self.names.clone();
         if readers.may_use("members") {
@@ -153,18 +195,20 @@ impl<'a> ProbeScope<'a> {
         let readers = AnswerReaders::of(probe, self.reader);
         let context = self.context(instance, readers);
         let mut request_text = instance.id.to_string();
-        let target = match self.platform.hosts.get(&instance.id.host) {
-            Some(host) => Ok(ProbedInstance { instance, host }),
-            None => Err(ProbeError::Request(format!("host {} is not declared", instance.id.host))),
-        };
-        let request = target.and_then(|target| Ok((target, ProbeRequest::render(probe, target, &context, readers)?)));
-        let outcome = match request {
-            Ok((target, request)) => {
-                request_text = format!("{request_text}: {request}");
-                self.source.answer(self.platform, target, probe, &request, &watch).await
+        let mut outcome = Err(ProbeError::Request(format!("host {} is not declared", instance.id.host)));
+        for host in hosts_to_reach(self.platform, instance, self.client.as_ref()) {
+            let target = ProbedInstance { instance, host: &host };
+            outcome = match ProbeRequest::render(probe, target, &context, readers) {
+                Ok(request) => {
+                    request_text = format!("{}: {request}", instance.id);
+                    self.source.answer(self.platform, target, probe, &request, &watch).await
+                }
+                Err(error) => Err(error),
+            };
+            if !matches!(outcome, Err(ProbeError::Dial(DialError::Unreachable(_)))) {
+                break;
             }
-            Err(error) => Err(error),
-        };
+        }
         Reply { instance, context, request: request_text, outcome }
     }
 
@@ -212,6 +256,7 @@ impl<'a> ProbeScope<'a> {
     pub(super) async fn failing(&self, probe: &Probe) -> BTreeSet<InstanceId> {
         let probed: Vec<_> = self.members.iter().copied().filter(|member| member.is_probed_by(probe)).collect();
         let verdicts = match probe.on {
+            _ if probe.of.is_some() => Vec::new(),
             ProbeOn::Each => Self { reader: Some(""), ..self.clone() }.verdicts(probe, &probed).await,
             ProbeOn::Latest => vec![self.verdict(probe).await; probed.len()],
             _ => Vec::new(),

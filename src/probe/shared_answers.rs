@@ -1,6 +1,7 @@
 //! The answers of one look: a request that several of its questions need is sent once, and its answer is decoded once.
 
 use super::answer::{Answer, ProbeError};
+use super::dial::DialError;
 use super::exchange::Exchange;
 use super::request::ProbeRequest;
 use super::traffic::Traffic;
@@ -61,9 +62,12 @@ impl SharedAnswers {
         let fetch = || async {
             let exchange = Exchange { within: shared.within, ..*exchange };
             let answer = exchange.answer(&shared.request, &shared.traffic).await;
+            // An external instance is asked again from another host.
+            let is_unreachable = matches!(answer, Err(ProbeError::Dial(DialError::Unreachable(_))));
+            let is_kept = !is_unreachable || !exchange.platform.external.contains_key(&exchange.target.instance.id);
             let size = answer.as_ref().map_or(0, |answer| answer.size);
             let mut record = self.record();
-            if record.kept + size <= MOST_KEPT {
+            if is_kept && record.kept + size <= MOST_KEPT {
                 record.kept += size;
             } else if let Some(requests) = record.requests.get_mut(&exchange.target.instance.id) {
                 requests.retain(|other| !Arc::ptr_eq(other, shared));

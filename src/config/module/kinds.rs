@@ -1,6 +1,7 @@
 //! Kinds of values and parts that several sections have. Most of them refer to other parts of the module.
 
 use super::lets::placeless;
+use super::names::snake;
 use super::param_types::ParamType;
 use super::scope::Scope;
 use super::texts::{Expr, Template};
@@ -99,6 +100,23 @@ pub(super) fn setting_name() -> Kind<Name, Scope> {
             diag.label("no such setting").help("declare it: setting \"name\" { read { … }; write { … }; }")
         } else {
             suggest(diag, name.as_str(), &known, "no such setting")
+        })
+    })
+}
+
+/// The name that a `uses` gives to a service, as templates have it.
+pub(super) fn used_service_name() -> Kind<String, Scope> {
+    text().is("the name of a `uses`").and_then(|name, cx, scope: &Scope| {
+        let called = snake(&name.value);
+        if scope.used_services.contains(&called) {
+            return Some(called);
+        }
+        let known: Vec<&str> = scope.used_services.iter().map(String::as_str).collect();
+        let diag = Diag::at(Code::Unresolved, name.span, format!("the module uses no service `{name}`"));
+        cx.fail(if known.is_empty() {
+            diag.label("no such service").help(format!("declare it: uses \"{name}\" \"MODULE\""))
+        } else {
+            suggest(diag, &called, &known, "no such service")
         })
     })
 }

@@ -38,6 +38,7 @@ pub(super) mod params;
 mod phases;
 mod port_security;
 pub(super) mod probe;
+mod probe_words;
 mod process;
 mod progress;
 mod read_lets;
@@ -89,9 +90,8 @@ pub use own_file::{DefaultSetting, FreeEntry, FreeFormat, RefusedKeys, Seeds};
 pub use param_types::{NamedNodes, NodeOfPort, Param, ParamType, SizeUnit};
 pub use phases::{Phase, PhaseSetting, Phases};
 pub use port_security::PortSecurity;
-pub use probe::{
-    BrokerProbe, Gate, HttpMethod, MetadataProbe, Parse, Probe, ProbeKind, ProbeOn, StatusLine, ValueProbe,
-};
+pub use probe::{BrokerProbe, Gate, MetadataProbe, Probe, ProbeKind, StatusLine, ValueProbe};
+pub use probe_words::{HttpMethod, Parse, ProbeOn};
 pub use process::{Process, ProcessLimits};
 pub use progress::{ProgressMeasure, ProgressProbe, WaitKind};
 pub use refusals::{DeclarationRules, ObjectionRule, RefusedDeclaration};

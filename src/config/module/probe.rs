@@ -1,8 +1,9 @@
 //! Probes and gates: requests to a running service, and conditions for the answers.
 
-use super::kinds::{expr, template, template_of};
+use super::kinds::{expr, template, template_of, used_service_name};
 use super::names;
 use super::param_types::ParamType;
+use super::probe_words::{HttpMethod, Parse, ProbeOn};
 use super::scope::Scope;
 use super::texts::{Expr, Template};
 use crate::config::read::values::ExpectedValue;
@@ -10,7 +11,6 @@ use crate::config::read::{
     Kind, Kinds, Node, Part, arg, child, duration, flag, kinds_of, node, one_of, parts, prop, text,
 };
 use crate::diag::{Code, Diag, Spanned};
-use serde::Serialize;
 use std::time::Duration;
 
 node! {
@@ -19,6 +19,8 @@ node! {
     pub struct Probe(request: Part<ProbeKind, Scope>, how: Use) in Scope {
         /// The request.
         kind: ProbeKind = request,
+        /// It is sent to this service, with the `connection` of that one. Its texts keep the names of the instance that asks.
+        of: Option<String> = prop("of", used_service_name()).optional("the module's own service"),
         /// The port that it is sent to.
         port: Option<String> =
             prop("port", text().is("a parameter of type port")).optional("the first one of the module"),
@@ -85,7 +87,7 @@ fn probes<T: 'static>(how: Use, extend: fn(Part<Probe, Scope>) -> Part<T, Scope>
         => ProbeKind::Exec { command }
     };
     let kafka = MetadataProbe::parts(how).map(Box::new).map(ProbeKind::Kafka);
-    let probe = |word, request| child(word, extend(Probe::parts(request, how).check(check_port)));
+    let probe = |word, request| child(word, extend(Probe::parts(request, how).check(check_target)));
     let kinds = vec![
         probe("http", http).about("A request to the instance's address."),
         probe("tcp", tcp).about("A TCP connection."),
@@ -126,6 +128,19 @@ pub(super) fn needs_until(probe: &Node<'_>) {
         let diag = Diag::at(Code::Missing, probe.span(), "this probe needs `until`").label("no `until`");
         probe.cx.report(diag.help("add until=\"…\": the condition for the answer"));
     }
+}
+
+/// Checks that a probe can be sent to its service. The ports of another service are not known here.
+fn check_target(probe: &Probe, node: &Node<'_>, scope: &Scope) {
+    let Some(entry) = node.prop("of") else { return check_port(probe, node, scope) };
+    let (message, help) = match (&probe.kind, probe.on) {
+        (ProbeKind::Exec { .. }, _) => ("a program can't be sent to another service", "remove `of`"),
+        (_, ProbeOn::Latest | ProbeOn::Leader) => {
+            ("a probe of another service can't choose this instance", "write on=\"any\", on=\"each\" or on=\"all\"")
+        }
+        _ => return,
+    };
+    node.cx.report(Diag::at(Code::Unsupported, entry.span, message).label("it names another service").help(help));
 }
 
 /// Checks that `port=` names a port, or that the module has one if it names none.
@@ -278,71 +293,4 @@ impl ProbeKind {
     pub(super) const fn server_reads_only_pkcs8(&self) -> bool {
         matches!(self, Self::Kafka(_))
     }
-}
-
-/// Which instances of the service a probe is sent to.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum ProbeOn {
-    /// The instance in question.
-    SelfInstance,
-    /// The first instance of the service that answers.
-    Any,
-    /// Every instance of the service; each answer must satisfy the expression.
-    Each,
-    /// The instance that became ready last in this run, or else as `Any`. Its answer counts as that of each instance.
-    Latest,
-    /// Every instance of the service; one expression checks all answers, as the list `answers`.
-    All,
-    /// The instance for which `last` of `rolling` holds.
-    Leader,
-}
-
-impl ProbeOn {
-    const WORDS: &[(&str, Self)] = &[
-        ("self", Self::SelfInstance),
-        ("any", Self::Any),
-        ("each", Self::Each),
-        ("latest", Self::Latest),
-        ("all", Self::All),
-        ("leader", Self::Leader),
-    ];
-}
-
-/// How the text of an answer becomes data.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Parse {
-    /// `text` alone; for HTTP also `body` when it is JSON.
-    #[default]
-    Auto,
-    /// Lines of `key: value`, `key=value` or `key<blank>value` become the map `kv`.
-    KeyValue,
-    /// JSON becomes `body`.
-    Json,
-}
-
-impl Parse {
-    const WORDS: &[(&str, Self)] = &[("kv", Self::KeyValue), ("json", Self::Json)];
-}
-
-/// The verb of an HTTP request.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "UPPERCASE")]
-#[expect(missing_docs, reason = "the names are HTTP's own")]
-pub enum HttpMethod {
-    Get,
-    Put,
-    Post,
-    Patch,
-    Delete,
-}
-
-impl HttpMethod {
-    const WORDS: &[(&str, Self)] = &[
-        ("GET", Self::Get),
-        ("PUT", Self::Put),
-        ("POST", Self::Post),
-        ("PATCH", Self::Patch),
-        ("DELETE", Self::Delete),
-    ];
 }

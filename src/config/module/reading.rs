@@ -6,7 +6,7 @@ use super::exports::add_used_names;
 use super::files::FileContent;
 use super::names;
 use super::params::params_section;
-use super::probe::ProbeOn;
+use super::probe_words::ProbeOn;
 use super::read_lets::named_expression;
 use super::requires::requirement;
 use super::scope::Scope;

@@ -235,6 +235,7 @@ pub(crate) fn platform_of(roles: &[RoleSpec]) -> Platform {
         declared: instances,
         removed: leaving,
         running_elsewhere: BTreeMap::new(),
+        external: BTreeMap::new(),
         services,
         secrets,
         jobs,

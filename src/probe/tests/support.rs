@@ -48,6 +48,7 @@ pub(super) fn probe(kind: ProbeKind, until: &str) -> Probe {
     Probe {
         kind,
         on: ProbeOn::SelfInstance,
+        of: None,
         port: None,
         parse: Parse::Auto,
         until,
@@ -189,6 +190,7 @@ pub(super) fn platform_of(module: Module, ports: &[u16]) -> Platform {
         description: None,
         removed: BTreeMap::new(),
         running_elsewhere: BTreeMap::new(),
+        external: BTreeMap::new(),
     }
 }
 

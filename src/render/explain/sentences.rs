@@ -152,13 +152,14 @@ pub(super) fn syntax(module: &Module) -> &'static str {
 /// A probe as a sentence: its condition in the module's words, or else its expression.
 pub(super) fn probe(probe: &Probe) -> String {
     let instances = match probe.on {
-        ProbeOn::SelfInstance => "this instance",
-        ProbeOn::Any => "any instance",
+        ProbeOn::SelfInstance if probe.of.is_none() => "this instance",
+        ProbeOn::SelfInstance | ProbeOn::Any => "any instance",
         ProbeOn::Each => "each instance",
         ProbeOn::Latest => "the instance that became ready last",
         ProbeOn::All => "all instances together",
         ProbeOn::Leader => "the leader",
     };
+    let instances = probe.of.as_ref().map_or_else(|| instances.to_owned(), |of| format!("{instances} of `{of}`"));
     let port = probe.port.as_ref().map_or_else(String::new, |port| format!(" ({port})"));
     let asked = match &probe.kind {
         ProbeKind::Http { method, path, .. } => format!("{} {}{port}", verb(*method), path.0.value),

@@ -45,6 +45,7 @@ fn probe(twice: bool) -> Probe {
     Probe {
         kind: ProbeKind::Tcp { send: None },
         on: ProbeOn::SelfInstance,
+        of: None,
         port: None,
         parse: Parse::Auto,
         until: None,
@@ -287,6 +288,7 @@ pub(crate) fn declare(spec: &Spec) -> Platform {
         description: Some(Arc::new(description)),
         removed: BTreeMap::new(),
         running_elsewhere: BTreeMap::new(),
+        external: BTreeMap::new(),
     };
     let runtime = software("runtime", spec.runtime);
     for (index, service) in spec.services.iter().enumerate() {

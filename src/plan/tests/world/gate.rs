@@ -7,6 +7,7 @@ pub(super) fn probe() -> Probe {
     Probe {
         kind: ProbeKind::Tcp { send: None },
         on: ProbeOn::SelfInstance,
+        of: None,
         port: None,
         parse: Parse::Auto,
         until: None,

@@ -26,8 +26,10 @@ pub fn expand(
     let has_phases = platform.services.values().any(|service| !service.module.phases.is_empty());
     if has_phases || !loaded.cluster.authorities.is_empty() {
         let (cluster, modules) = (loaded.cluster.clone(), loaded.modules.clone());
+        // With the derived ones, which are slow to compute.
+        let secrets = platform.secrets.clone().into_iter().collect();
         platform.phase_renderer =
-            Some(Arc::new(RenderSource { cluster, modules, lock: lock.clone(), secrets: secrets.clone(), inputs }));
+            Some(Arc::new(RenderSource { cluster, modules, lock: lock.clone(), secrets, inputs }));
     }
     (Some(platform).filter(|_| mistakes.is_empty()), mistakes)
 }

@@ -10,6 +10,7 @@ use crate::model::{
 };
 use indexmap::IndexMap;
 use serde_json::{Value as Json, json};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The name of an endpoint whose module gives it none.
@@ -45,6 +46,15 @@ pub(super) struct Account {
     pub(super) secret: SecretRef,
 }
 
+/// What a service makes for its clients.
+#[derive(Default)]
+pub(super) struct Provisions {
+    /// The keys of its module's `provides`, and whether this service provides them.
+    pub(super) keys: BTreeMap<String, bool>,
+    /// The secret that passwords are derived from, if it makes accounts.
+    pub(super) logins_from: Option<SecretRef>,
+}
+
 impl Exporter {
     /// For a rendered instance.
     pub(super) fn of(instance: &Instance, host: &DesiredHost) -> Self {
@@ -72,6 +82,23 @@ impl Exporter {
             // Its `connection` may need names that exports don't have. That is no mistake until a client uses it.
             None => self.described_by(&Exports::default(), &mut Diagnostics::new()),
         }
+    }
+
+    /// What its service makes for clients.
+    pub(super) fn provisions(&self, mistakes: &mut Diagnostics) -> Provisions {
+        let mut renderer = Renderer::new(&self.context, None, self.name.clone(), mistakes);
+        let mut provisions = Provisions::default();
+        for provision in &self.module.provides {
+            let applies = renderer.holds(provision.when.as_ref()) == Some(true);
+            for key in &provision.keys {
+                *provisions.keys.entry(key.clone()).or_default() |= applies;
+            }
+            let source = provision.logins_from.as_ref().filter(|_| applies);
+            if let Some(Value::Secret(secret)) = source.and_then(|param| self.params.get(param)) {
+                provisions.logins_from = Some(secret.clone());
+            }
+        }
+        provisions
     }
 
     fn described_by(&self, exports: &Exports, mistakes: &mut Diagnostics) -> Vec<EndpointWithAccount> {

@@ -30,6 +30,7 @@ mod limits;
 mod live;
 mod logs;
 mod missing_secrets;
+mod needs;
 mod neighbours;
 mod open_ports;
 mod overrides;

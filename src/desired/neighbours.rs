@@ -6,11 +6,15 @@ use super::declaration::Declaration;
 use super::draft::InstanceDraft;
 use super::exports::{EndpointWithAccount, Exporter};
 use super::external::ExternalInstance;
+use super::needs::{NeedsCollector, PlatformNeeds};
 use super::used_services::{Providers, UsedNames};
 use crate::config::{params_of, ports_of, template_params, version_of, with_nodes_of_ports};
 use crate::diag::Diagnostics;
 use crate::expr::{self, Context, SharedValue};
-use crate::model::{Cluster, FileContent, InstanceId, Module, ModuleName, ParamType, ServiceName, TLS, Version};
+use crate::model::{
+    Cluster, FileContent, InstanceId, Module, ModuleName, ParamType, Secret, ServiceName, TLS, Version,
+};
+use indexmap::IndexMap;
 use serde_json::{Value as Json, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -27,6 +31,7 @@ pub(super) struct Neighbours {
     modules: BTreeMap<String, SharedValue>,
     services: BTreeMap<ServiceName, ServiceValues>,
     providers: Providers,
+    needs: PlatformNeeds,
     /// The instances of external roles.
     pub(super) external: BTreeMap<InstanceId, ExternalInstance>,
     none: SharedValue,
@@ -35,8 +40,9 @@ pub(super) struct Neighbours {
 struct ServiceValues {
     /// `service.instances`.
     instances: SharedValue,
-    /// `service`.
+    /// `service`, and its entries.
     service: SharedValue,
+    entries: Vec<(String, SharedValue)>,
 }
 
 impl Neighbours {
@@ -58,9 +64,12 @@ impl Neighbours {
                     SharedValue::lazy_entry(EXPORTS, move || first_of(&exporter.endpoints(&mut Diagnostics::new())))
                 }
                 exporter => {
-                    let endpoints = exporter.map(|exporter| exporter.endpoints(mistakes)).unwrap_or_default();
+                    let endpoints = exporter.as_ref().map(|exporter| exporter.endpoints(mistakes)).unwrap_or_default();
                     let exports = SharedValue::new(&json!({ EXPORTS: first_of(&endpoints) }));
                     providers.add(&draft.module.name.value, &draft.role.service, endpoints);
+                    if let Some(exporter) = &exporter {
+                        providers.add_provisions(&draft.role.service, exporter, mistakes);
+                    }
                     exports
                 }
             };
@@ -85,9 +94,38 @@ impl Neighbours {
             modules: modules.into_iter().map(|(name, entries)| (name, SharedValue::list(entries))).collect(),
             services: services.collect(),
             providers,
+            needs: PlatformNeeds::default(),
             external,
             none: SharedValue::list([]),
         }
+    }
+
+    /// Evaluates what clients need, which may depend on everything else here, and adds `service.needs`. Derived passwords
+    /// are added to `secrets`.
+    pub(super) fn with_needs(
+        mut self,
+        cluster: &Cluster,
+        drafts: &BTreeMap<InstanceId, InstanceDraft<'_>>,
+        secrets: &mut IndexMap<String, Secret>,
+        mistakes: &mut Diagnostics,
+    ) -> Self {
+        let (providers, needs) = (&self.providers, PlatformNeeds::default());
+        let mut collector = NeedsCollector { cluster: cluster.name.as_str(), providers, secrets, needs };
+        let mut contexts = ServiceContexts::new(cluster, &self);
+        let mut seen = BTreeSet::new();
+        let clients = drafts.values().filter(|draft| !draft.module.needs.is_empty() || !draft.module.logins.is_empty());
+        for client in clients.filter(|client| seen.insert(client.common.number)) {
+            // A service that it lacks is reported when the role is rendered.
+            if let Some(names) = contexts.of(client, &mut Diagnostics::new()) {
+                collector.add(client, &names.context, mistakes);
+            }
+        }
+        self.needs = collector.needs;
+        for (name, values) in &mut self.services {
+            values.entries.push(("needs".to_owned(), self.needs.of_service(name)));
+            values.service = SharedValue::map(values.entries.clone());
+        }
+        self
     }
 
     /// `service` and `services` for the instances of a service. `named` are the modules in its templates: those without
@@ -136,14 +174,14 @@ impl ServiceValues {
         let expected = SharedValue::new(&members.all.len().into());
         let instances = SharedValue::list(members.all);
         let by_port = members.by_port.into_iter().map(|(port, listening)| (port, SharedValue::list(listening)));
-        let service = SharedValue::map([
+        let entries = vec![
             ("name".to_owned(), SharedValue::new(&name.as_str().into())),
             ("expected".to_owned(), expected),
             ("instances".to_owned(), instances.clone()),
             ("by_port".to_owned(), SharedValue::map(by_port)),
             ("clients".to_owned(), SharedValue::list(clients)),
-        ]);
-        Self { instances, service }
+        ];
+        Self { instances, service: SharedValue::map(entries.clone()), entries }
     }
 }
 
@@ -258,7 +296,8 @@ impl<'a> ServiceContexts<'a> {
             let services = self.of_services.entry((service, &module.name.value)).or_insert_with(make);
             let context = draft.common.context(self.cluster).and(services);
             let used = self.neighbours.providers.names_for(draft, &context, mistakes)?;
-            Some(UsedNames { context: context.and(&used.context), ..used })
+            let names = UsedNames { context: context.and(&used.context), ..used };
+            Some(self.neighbours.needs.added_to(names, draft))
         });
         names.as_ref()
     }

@@ -37,7 +37,8 @@ pub(super) fn render(
     let cluster = declaration.cluster;
     let mut drafts = draft::all(declaration, mistakes);
     tls_names::add(declaration, &mut drafts, mistakes);
-    let neighbours = Neighbours::of(declaration, &drafts, mistakes);
+    let secrets = &mut secrets.clone();
+    let neighbours = Neighbours::of(declaration, &drafts, mistakes).with_needs(cluster, &drafts, secrets, mistakes);
     let jobs = jobs::all(declaration, &drafts, &neighbours, secrets, mistakes);
     let scheduled = ScheduledJobs::of(&jobs);
     let (mut instances, objections) = instances(cluster, &drafts, &neighbours, &scheduled, secrets, mistakes);

@@ -1,7 +1,7 @@
 //! The services that a role is a client of: the names that its module's `uses` give to its templates.
 
 use super::draft::InstanceDraft;
-use super::exports::{Account, EndpointWithAccount};
+use super::exports::{Account, EndpointWithAccount, Exporter, Provisions};
 use super::render::Renderer;
 use crate::diag::{Code, Diag, Diagnostics};
 use crate::expr::{Context, SharedValue};
@@ -18,6 +18,8 @@ struct Provider {
     service: ServiceName,
     /// The endpoints of each instance.
     instances: Vec<Vec<EndpointWithAccount>>,
+    /// `None` for an external service.
+    provisions: Option<Provisions>,
 }
 
 /// The names that `uses` gives to the templates of a role.
@@ -31,11 +33,24 @@ pub(super) struct UsedNames {
 impl Providers {
     /// Adds an instance, unless its module has an earlier service.
     pub(super) fn add(&mut self, module: &ModuleName, service: &ServiceName, endpoints: Vec<EndpointWithAccount>) {
-        let new = || Provider { service: service.clone(), instances: Vec::new() };
+        let new = || Provider { service: service.clone(), instances: Vec::new(), provisions: None };
         let provider = self.0.entry(module.clone()).or_insert_with(new);
         if provider.service == *service {
             provider.instances.push(endpoints);
         }
+    }
+
+    /// Records what a service of ours provides. Its first instance that serves clients decides.
+    pub(super) fn add_provisions(&mut self, service: &ServiceName, exporter: &Exporter, mistakes: &mut Diagnostics) {
+        let provider = self.0.get_mut(&exporter.module.name.value).filter(|provider| provider.service == *service);
+        if let Some(provider) = provider.filter(|provider| provider.provisions.is_none()) {
+            provider.provisions = Some(exporter.provisions(mistakes));
+        }
+    }
+
+    /// The service behind a `uses`, with what it provides unless it is external.
+    pub(super) fn provisions_for(&self, used: &UsedService) -> Option<(&ServiceName, Option<&Provisions>)> {
+        self.of(used).map(|provider| (&provider.service, provider.provisions.as_ref()))
     }
 
     /// `service.clients` of each service: the roles that use it, with their parameters. A host with values of its own has a
@@ -124,7 +139,8 @@ impl Provider {
     }
 }
 
-fn account_value(Account { user, secret }: Account) -> Value {
+/// A login as templates see it.
+pub(super) fn account_value(Account { user, secret }: Account) -> Value {
     let user = user.map_or(Value::Null, Value::Text);
     Value::Map([("user".to_owned(), user), ("password".to_owned(), Value::Secret(secret))].into())
 }

@@ -154,6 +154,7 @@ fn names_with_secrets(instance: &Instance) -> BTreeSet<String> {
     let by_type = instance.module.params.iter().filter(|(_, param)| can_have_secret(param)).map(|(name, _)| name);
     let by_value = instance.params.iter().filter(|(_, value)| !value.secrets().is_empty()).map(|(name, _)| name);
     let accounts = instance.module.uses.iter().filter_map(|used| used.account.clone());
+    let accounts = accounts.chain(instance.module.logins.iter().map(|login| login.name.clone()));
     by_type.chain(by_value).map(|name| name.as_str().replace(['-', '.'], "_")).chain(accounts).collect()
 }
 

@@ -67,6 +67,15 @@ impl Secret {
         self.previous.as_ref()
     }
 
+    /// Another secret for a purpose, such as the password of a client. Its value is as slow to compute as a mark, so it
+    /// allows no quicker guesses of this one.
+    #[must_use]
+    pub fn derived(&self, purpose: &str) -> Self {
+        let of = |kind: &str| Digest::of_parts([kind.as_bytes(), &self.mark.bytes()[..], purpose.as_bytes()]);
+        let derive = |value: &Hidden| Hidden::new(&slow(&of("derived value"), value.expose().as_bytes()).to_string());
+        Self { value: self.value.as_ref().map(derive), previous: None, mark: of("derived mark") }
+    }
+
     /// A digest that replaces the value in plans and other digests. It is public: another value has another mark, and
     /// [`slow`] makes guesses expensive.
     pub const fn mark(&self) -> Digest {
@@ -87,4 +96,29 @@ pub fn slow(salt: &Digest, bytes: &[u8]) -> Digest {
         out = [0; 32];
     }
     Digest::from_bytes(out)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Secret;
+
+    #[test]
+    fn a_derived_secret_follows_from_the_value_and_the_purpose() {
+        let source = Secret::new("logs", "broker", "hunter2");
+        let derived = source.derived("shipper");
+        assert_eq!(derived, source.derived("shipper"));
+        for other in [source.derived("indexer"), Secret::new("logs", "broker", "hunter3").derived("shipper")] {
+            assert_ne!(derived.value(), other.value());
+            assert_ne!(derived.mark(), other.mark());
+        }
+    }
+
+    #[test]
+    fn a_mark_gives_the_derived_mark_and_no_value() {
+        let source = Secret::new("logs", "broker", "hunter2");
+        let derived = source.derived("shipper");
+        assert_eq!(Secret::sealed(source.mark()).derived("shipper"), Secret::sealed(derived.mark()));
+        let guessed = Secret { mark: source.mark(), ..Secret::new("logs", "broker", "a guess") };
+        assert_ne!(guessed.derived("shipper").value(), derived.value());
+    }
 }

@@ -19,6 +19,7 @@ use super::kinds::{expr, module_name, module_names, sentence, template};
 use super::live::LiveSetting;
 use super::logs::LogFormat;
 use super::names::snake;
+use super::needs::{ClientLogin, ClientNeed, Provision, client_login};
 use super::overrides::Overrides;
 use super::own_file::{FreeFormat, free_config};
 use super::param_types::{Param, ParamType};
@@ -93,6 +94,12 @@ node! {
         port_security: Vec<PortSecurity> = child("port-security", PortSecurity::parts()).many(),
         /// A service that the module is a client of, ours or external. It starts first.
         uses: Vec<UsedService> = used_service().many(),
+        /// What it needs of such a service. It sees no single instance, and no login.
+        needs: Vec<ClientNeed> = child("needs", ClientNeed::parts()).many(),
+        /// Its login at such a service: the one that its role names, or else one that is derived for its `needs`.
+        logins: Vec<ClientLogin> = client_login().many(),
+        /// What its settings make for the `needs` of its clients.
+        provides: Vec<Provision> = child("provides", Provision::parts()).many(),
         /// The process. Without the node the software is only installed.
         process: Option<Process> = child("process", Process::parts()).optional(),
         /// For a supervisor, whose module each platform pins.

@@ -1,6 +1,7 @@
 //! Checks the attributes that a text reads from the services of `uses`, and from their endpoints.
 
 use super::endpoints::{ExportedEndpoint, ExportedService};
+use super::names::{EXTERNAL, UNMET};
 use crate::config::read::Cx;
 use crate::config::read::report::suggest;
 use crate::diag::{Code, Diag, Spanned};
@@ -22,7 +23,7 @@ pub(super) fn check(text: &Spanned<String>, template: bool, services: &[String],
     let paths = expr::attribute_paths(&text.value, template);
     let mut loop_variables = Vec::new();
     for path in paths.iter().filter(|path| services.iter().any(|name| name == word(&path[0]))) {
-        check(path.get(1), "a service", ExportedService::NAMES);
+        check(path.get(1), "a service", &[ExportedService::NAMES, &[UNMET, EXTERNAL]].concat());
         if path.get(1).is_some_and(|list| ExportedService::LISTS_OF_ENDPOINTS.contains(&word(list))) {
             check(path.get(2), "an endpoint", ExportedEndpoint::NAMES);
             loop_variables.extend(loop_variable(&text.value, path));

@@ -120,7 +120,8 @@ pub(super) fn used_service() -> Child<UsedService, Scope> {
     child("uses", UsedService::parts())
 }
 
-fn template_name() -> Kind<String, Scope> {
+/// A name as templates have it.
+pub(super) fn template_name() -> Kind<String, Scope> {
     name().map(|name| snake(name.as_str()))
 }
 
@@ -129,13 +130,18 @@ pub(super) fn add_used_names(module: &Node<'_>, scope: &mut Scope) {
     for node in used_service().nodes(module) {
         scope.used_services.extend(node.first_text().map(snake));
         for entry in node.values().next().into_iter().chain(node.prop("account")) {
-            let Some(called) = entry.raw.value.as_string().map(snake) else { continue };
-            if scope.is_taken(&called) || scope.lets.has(&called) {
-                let message = format!("`{called}` is already a parameter, a variable or the name of another `uses`");
-                let diag = Diag::at(Code::BadName, entry.span, message).label("this name is taken");
-                node.cx.report(diag.help("choose another name; `esplan manual modules` lists the variables"));
-            }
-            scope.add_name(called);
+            add_free_name(entry.raw.value.as_string(), entry.span, scope);
         }
     }
+}
+
+/// Makes a name known to the module's texts, and reports one that has a meaning already.
+pub(super) fn add_free_name(name: Option<&str>, span: Span, scope: &mut Scope) {
+    let Some(called) = name.map(snake) else { return };
+    if scope.is_taken(&called) || scope.lets.has(&called) {
+        let message = format!("`{called}` is already a parameter, a variable or the name of another `uses`");
+        let diag = Diag::at(Code::BadName, span, message).label("this name is taken");
+        scope.cx.report(diag.help("choose another name; `esplan manual modules` lists the variables"));
+    }
+    scope.add_name(called);
 }

@@ -83,6 +83,12 @@ pub(super) const ROW: &[&str] = &["row"];
 /// In `prefer` of `uses`.
 pub(super) const LISTENER: &[&str] = &["listener"];
 
+/// Of a service of `uses`, in a module with `needs`: the lists that it does not provide.
+pub const UNMET: &str = "unmet";
+
+/// Of the same: whether it runs elsewhere.
+pub const EXTERNAL: &str = "external";
+
 /// In the template files of a module that runs scheduled jobs.
 pub(super) const SCHEDULED: &[&str] = &["scheduled"];
 

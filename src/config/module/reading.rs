@@ -5,6 +5,7 @@ use super::definition::{Module, own_name};
 use super::exports::add_used_names;
 use super::files::FileContent;
 use super::names;
+use super::needs::add_login_names;
 use super::params::params_section;
 use super::probe_words::ProbeOn;
 use super::read_lets::named_expression;
@@ -88,6 +89,7 @@ fn scope_of(
     add_part_names(module, &mut scope);
     add_tls_name(module, &mut scope);
     add_used_names(module, &mut scope);
+    add_login_names(module, &mut scope);
     scope.add_lets(named_expression().many().read(module, &()).unwrap_or_default());
     scope
 }

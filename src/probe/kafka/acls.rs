@@ -72,6 +72,9 @@ struct DeclaredUser {
     groups: Vec<String>,
     #[serde(default)]
     transactions: Vec<String>,
+    /// Topics that it may describe, and then also all groups and the cluster: it sees offsets, and no message.
+    #[serde(default)]
+    describes: Vec<String>,
     #[serde(default)]
     admin: bool,
 }
@@ -147,8 +150,11 @@ impl DeclaredUser {
             names.iter().map(permission).collect::<Vec<_>>()
         };
         let of_admin = OF_ADMIN.iter().filter(|_| self.admin);
+        let of_monitor = [(GROUP, "*"), (CLUSTER, "kafka-cluster")].into_iter().filter(|_| !self.describes.is_empty());
         [
             of_admin.flat_map(|(resource, name, operation)| of(&[(*name).to_owned()], *resource, *operation)).collect(),
+            of_monitor.flat_map(|(resource, name)| of(&[name.to_owned()], resource, DESCRIBE)).collect(),
+            of(&self.describes, TOPIC, DESCRIBE),
             of(&self.reads, TOPIC, READ),
             of(&self.writes, TOPIC, WRITE),
             of(&self.groups, GROUP, READ),
@@ -168,6 +174,8 @@ impl fmt::Display for Permission {
             (TOPIC, ALL) => "manage the topics".to_owned(),
             (GROUP, ALL) => "manage the groups".to_owned(),
             (TRANSACTIONAL_ID, ALL) => "use the transactional ids".to_owned(),
+            (TOPIC, DESCRIBE) => "describe the topics".to_owned(),
+            (GROUP, DESCRIBE) => "describe the groups".to_owned(),
             (CLUSTER, DESCRIBE) => "describe".to_owned(),
             (CLUSTER, DESCRIBE_CONFIGS) => "read the settings of".to_owned(),
             (resource, operation) => format!("do operation {operation} on resources of type {resource},"),
@@ -269,6 +277,14 @@ mod tests {
         let expected =
             ["User:app: read logs-*", "User:app: read one", "User:app: write *", "User:CN=p,O=x: read as the group p"];
         assert_eq!(sentences, expected);
+    }
+
+    #[test]
+    fn a_user_that_describes_topics_also_sees_the_groups() {
+        let user = json!({ "name": "exporter", "describes": ["*"] });
+        let permissions = serde_json::from_value::<super::DeclaredUser>(user).unwrap().permissions();
+        let sentences: Vec<String> = permissions.iter().map(Permission::to_string).collect();
+        assert_eq!(sentences, ["describe the groups *", "describe kafka-cluster", "describe the topics *"]);
     }
 
     #[test]

@@ -189,7 +189,7 @@ impl Platform {
         // Shared, not copied: they list all instances, and each changed instance gets such a context.
         let of_declared = |name: &str| declared.and_then(|declared| declared.context.shared(name));
         let or_empty = |value: Option<SharedValue>, empty: Json| value.unwrap_or_else(|| SharedValue::new(&empty));
-        let none = json!({ "name": service.as_str(), "expected": 0, "instances": [], "by_port": {}, "clients": [] });
+        let none = json!({ "name": service.as_str(), "expected": 0, "instances": [], "by_port": {}, "clients": [], "needs": [] });
         let of_service = or_empty(of_declared("service"), none);
         let neighbours = [
             ("peers".to_owned(), or_empty(of_service.entry("instances"), json!([]))),

@@ -251,6 +251,7 @@ Examples:
 pub(super) const INIT: &str = "\
 Examples:
   esplan init --sandbox                write a platform of three hosts on this machine, and its lock
+  esplan init --sandbox --with logs    write one that takes log lines from files to an index
   esplan init --secure --hosts node1,node2,node3 --with MODULE,MODULE
                                        write one for hosts over SSH, with these services, TLS and logins";
 

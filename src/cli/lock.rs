@@ -184,9 +184,16 @@ fn show_module_changes(common: &CommonFlags, own: &Path, terminal: &Terminal) ->
     Ok(())
 }
 
+/// The sources that were tried for an artifact, and the other ways to it that its module knows.
+pub(super) fn report_of(missing: &Unobtainable, modules: &IndexMap<ModuleName, Arc<Module>>) -> String {
+    let module = modules.get(&missing.key.module).filter(|_| missing.key.plugin.is_none());
+    let help = module.and_then(|module| module.artifact.as_ref()?.help.as_ref());
+    help.map_or_else(|| missing.to_string(), |help| format!("{missing}\n  {help}"))
+}
+
 /// The error for artifacts that no source delivered. The others are locked already.
 fn not_locked(summary: &str, missing: &[Unobtainable], modules: &IndexMap<ModuleName, Arc<Module>>) -> CliError {
-    let reports: Vec<String> = missing.iter().map(ToString::to_string).collect();
+    let reports: Vec<String> = missing.iter().map(|artifact| report_of(artifact, modules)).collect();
     let near_versions = |artifact: &Unobtainable| {
         let module = modules.get(&artifact.key.module)?;
         let versions: Vec<&str> = module.release.tested.iter().map(Version::as_str).collect();

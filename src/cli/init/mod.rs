@@ -28,7 +28,7 @@ pub struct InitFlags {
     /// Hosts that are reached over SSH: names or addresses, separated by commas.
     #[arg(long, value_name = "HOST,…", value_delimiter = ',')]
     pub hosts: Vec<String>,
-    /// The services, separated by commas; `esplan modules` lists them.
+    /// The services, separated by commas; `esplan modules` lists them. `logs` is the whole way from files to the index.
     #[arg(long, value_name = "MODULE,…", value_delimiter = ',')]
     pub with: Vec<String>,
     /// Give every port TLS and a login: also writes a CA, and passwords into a folder that git ignores.
@@ -92,8 +92,10 @@ fn services(modules: &[Arc<Module>], wanted: &[String]) -> Result<Vec<Arc<Module
 
 fn add_service(name: &str, modules: &[Arc<Module>], services: &mut Vec<Arc<Module>>) -> Result<(), CliError> {
     let can_start = |module: &&Arc<Module>| module.release.starter.is_some();
-    let known: Vec<&str> = modules.iter().filter(can_start).map(|module| module.name.as_str()).collect();
-    let Some(module) = modules.iter().find(|module| module.name.as_str() == name) else {
+    let mut known: Vec<&str> = modules.iter().filter(can_start).map(|module| module.name.as_str()).collect();
+    known.extend(modules.iter().filter_map(|module| alias(module)));
+    let by_alias = || modules.iter().find(|module| alias(module) == Some(name));
+    let Some(module) = modules.iter().find(|module| module.name.as_str() == name).or_else(by_alias) else {
         let near = nearest(name, known.iter().copied()).map(|near| format!("did you mean `{near}`? "));
         let help = format!("{}init can use {}", near.unwrap_or_default(), known.join(", "));
         return Err(CliError::with_help(format!("there is no module `{name}`"), help));
@@ -112,6 +114,10 @@ fn add_service(name: &str, modules: &[Arc<Module>], services: &mut Vec<Arc<Modul
     }
     services.push(Arc::clone(module));
     Ok(())
+}
+
+fn alias(module: &Module) -> Option<&str> {
+    Some(module.release.starter.as_ref()?.alias.as_ref()?.as_str())
 }
 
 /// Reads `--hosts`. Each host gets a name that the file can have.

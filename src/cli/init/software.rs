@@ -7,7 +7,7 @@ use crate::cli::error::CliError;
 use crate::cli::files::{DiskFiles, beside};
 use crate::cli::flags::CommonFlags;
 use crate::cli::load;
-use crate::cli::lock::{LockFlags, obtain};
+use crate::cli::lock::{LockFlags, obtain, report_of};
 use crate::cli::terminal::Terminal;
 use crate::config::{self, Files};
 use crate::desired::Platform;
@@ -15,6 +15,7 @@ use crate::diag::Sources;
 use crate::expr;
 use crate::lock::{Lock, LockKey};
 use crate::model::StarterPlugin;
+use indexmap::IndexSet;
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -27,7 +28,7 @@ pub(super) async fn lock_with_plugins(
     ca: &str,
     terminal: &Terminal,
 ) -> Result<(Platform, Lock), CliError> {
-    let (mut lock, mut passed_over) = (Lock::default(), Vec::new());
+    let (mut lock, mut passed_over) = (Lock::default(), IndexSet::new());
     loop {
         let texts = [(common.file.clone(), first.text()), (beside(&common.file, CA_FILE), ca.to_owned())];
         let (files, mut sources) = (UnwrittenFiles(texts.into()), Sources::new());
@@ -38,18 +39,18 @@ pub(super) async fn lock_with_plugins(
         let missing;
         (lock, missing) = obtain(&loaded, &lock, &vendor_folders, &LockFlags::default(), terminal).await?;
         if missing.is_empty() {
-            if !add_plugins(&mut first.services, &lock)? {
+            if let Some(note) = pass_over_incomplete(&mut first.services, &lock) {
+                terminal.complain(&note);
+            } else if !add_plugins(&mut first.services, &lock)? {
                 return Ok((platform_without_secrets(&loaded, &lock, &sources)?, lock));
             }
             continue;
         }
-        let is_missing = |service: &FirstService| missing.iter().any(|one| one.key.module == service.module.name.value);
-        let mut services = first.services.iter_mut().filter(|service| is_missing(service));
-        let note = services.find_map(|service| take_older_version(service, &missing));
-        passed_over.extend(missing.iter().map(ToString::to_string));
+        let note = first.services.iter_mut().find_map(|service| pass_over_missing(service, &missing));
+        passed_over.extend(missing.iter().map(|artifact| report_of(artifact, &loaded.modules)));
         let Some(note) = note else {
             return Err(CliError::with_help(
-                format!("{}\nnothing was written", passed_over.join("\n")),
+                format!("{}\nnothing was written", Vec::from_iter(passed_over).join("\n")),
                 "put the vendor's download into the folder `install` beside the file, and run the same command again",
             ));
         };
@@ -99,15 +100,33 @@ fn add_plugins(services: &mut [FirstService], lock: &Lock) -> Result<bool, CliEr
     Ok(has_added)
 }
 
-/// Goes to the next tested version, and returns a note about it. A service without plugins keeps its newest version.
-fn take_older_version(service: &mut FirstService, missing: &[Unobtainable]) -> Option<String> {
+/// Passes over a version that no source delivers, and returns a note about it. A service without plugins keeps its newest
+/// version.
+fn pass_over_missing(service: &mut FirstService, missing: &[Unobtainable]) -> Option<String> {
+    let key = &missing.iter().find(|one| one.key.module == service.module.name.value)?.key;
     if needed_plugins(service).is_empty() {
         return None;
     }
+    take_older_version(service, &format!("no source delivers {key}"))
+}
+
+/// Passes over a version whose software lacks a part that another service needs, and returns a note about it.
+fn pass_over_incomplete(services: &mut [FirstService], lock: &Lock) -> Option<String> {
+    let starters = services.iter().filter_map(|service| service.module.release.starter.as_ref());
+    let parts: Vec<String> = starters.filter_map(|starter| starter.part.clone()).collect();
+    services.iter_mut().find_map(|service| {
+        let key = LockKey::new(service.module.name.value.clone(), None, service.version.clone()?);
+        let locked = lock.entry(&key)?;
+        let part = parts.iter().find(|part| locked.has_part(part) == Some(false))?;
+        take_older_version(service, &format!("{key} lacks {part}"))
+    })
+}
+
+/// Goes to the next tested version, and returns a note with the reason.
+fn take_older_version(service: &mut FirstService, reason: &str) -> Option<String> {
     let (name, tested) = (&service.module.name.value, &service.module.release.tested);
     let older = tested.iter().skip_while(|version| Some(*version) != service.version.as_ref()).nth(1)?.clone();
-    let key = &missing.iter().find(|one| one.key.module == *name)?.key;
-    let note = format!("note: no source delivers {key}; trying {name} {older}\n");
+    let note = format!("note: {reason}; trying {name} {older}\n");
     (service.version, service.plugins) = (Some(older), Vec::new());
     Some(note)
 }

@@ -121,10 +121,12 @@ impl FirstPlatform {
         for FirstService { module, .. } in &self.services {
             let mut lines = Vec::new();
             if let Some(starter) = module.release.secure_starter.as_ref().filter(|_| self.is_secured) {
-                lines.extend([format!("tls ca=\"{CA_NAME}\""), starter.lines.clone()]);
+                lines.extend(module.tls.is_some().then(|| format!("tls ca=\"{CA_NAME}\"")));
+                lines.push(starter.lines.clone());
             }
-            if let Some(starter) = module.release.starter.as_ref().filter(|_| self.hosts.is_none()) {
-                lines.push(starter.sandbox.clone());
+            if let Some(starter) = &module.release.starter {
+                lines.push(starter.lines.clone());
+                lines.extend(self.hosts.is_none().then(|| starter.sandbox.clone()));
             }
             lines.retain(|line| !line.is_empty());
             _ = writeln!(text, "    {} on=\"{hosts}\"{}", module.name.value, block(&lines));

@@ -1,6 +1,6 @@
 //! `artifact` and `plugins`: where the software comes from.
 
-use super::kinds::{negated, only_expr, only_template};
+use super::kinds::{negated, only_expr, only_template, sentence};
 use super::names;
 use super::scope::Scope;
 use super::texts::{Expr, Template};
@@ -18,6 +18,8 @@ node! {
         sources: Vec<ArtifactSource> = sources(names::SOURCE),
         /// A file or folder that some sources have. Templates see it in `contains` or in `lacks`.
         parts: Vec<SoftwarePart> = child("part", SoftwarePart::parts()).unique("the part", "keep one of them").many(),
+        /// How else to get the software. It is printed when no source delivers it.
+        help: Option<String> = child("help", sentence()).optional(),
         /// Place in the module's file.
         span: Span = span(),
     }

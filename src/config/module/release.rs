@@ -18,7 +18,7 @@ node! {
         fixes: Vec<ModuleFix> = child("fixed", ModuleFix::parts()).many(),
         /// `esplan init` can use the module in a first platform.
         starter: Option<Starter> = child("starter", Starter::parts()).optional(),
-        /// What `esplan init --secure` adds to the role of `starter`, beside its line `tls`.
+        /// What `esplan init --secure` adds to the role of `starter`, beside the line `tls` of a module that has one.
         secure_starter: Option<SecureStarter> = child("secure-starter", SecureStarter::parts()).optional(),
     }
 }
@@ -51,11 +51,17 @@ node! {
     /// The module's role in a first platform.
     #[derive(Debug, Clone, Default, PartialEq, Eq)]
     pub struct Starter in Scope {
+        /// Another name for it in `--with`, such as that of a task.
+        alias: Option<Name> = prop("alias", name()).optional("none"),
         /// Modules that it can't do without.
         with: Vec<ModuleName> = prop("with", modules_in_one_text()).or_empty("none"),
+        /// A `part` that their software must not lack. `init --secure` passes over versions without it.
+        part: Option<String> = prop("part", text()).optional("none"),
         /// It is there unless the services are named.
         usual: bool = flag("usual"),
-        /// Lines of its role on sandbox hosts, which share one machine.
+        /// Lines of its role.
+        lines: String = prop("lines", text()).or_empty("none"),
+        /// Further lines of its role on sandbox hosts, which share one machine.
         sandbox: String = prop("sandbox", text()).or_empty("none"),
     }
 }

@@ -27,9 +27,11 @@ pub(super) struct PublishedChecksum {
 }
 
 impl Algorithm {
-    /// The algorithm that the suffix of a checksum file names, such as `.sha512` or `.sha256.txt`.
+    /// The algorithm that the suffix of a checksum file names, such as `.sha512` or `.sha256.txt`; or a list, such as
+    /// `sha256sums.txt`.
     pub(super) fn named_in(suffix: &str) -> Option<Self> {
-        let is_named = |algorithm: &Self| suffix.split('.').any(|part| part == algorithm.name());
+        let is_named =
+            |algorithm: &Self| suffix.split('.').any(|part| part.trim_end_matches("sums") == algorithm.name());
         [Self::Sha512, Self::Sha256, Self::Sha1].into_iter().find(is_named)
     }
 
@@ -96,6 +98,11 @@ pub(super) fn published(text: &str, algorithm: Algorithm) -> Option<String> {
     first.into_iter().chain(after_name).find(is_checksum).map(|word| word.to_ascii_lowercase())
 }
 
+/// The line of a file in a list that `sha256sum` has written.
+pub(super) fn line_of<'a>(list: &'a str, file_name: &str) -> Option<&'a str> {
+    list.lines().find(|line| line.split_whitespace().nth(1).map(|name| name.trim_start_matches('*')) == Some(file_name))
+}
+
 /// Compares a file with the checksum in the file `sums`, if that exists and has one.
 pub(super) fn compare_with_file(path: &Path, sums: &Path, algorithm: Algorithm) -> Result<(), ArtifactError> {
     let Some(digits) = fs::read_to_string(sums).ok().and_then(|text| published(&text, algorithm)) else {
@@ -124,7 +131,15 @@ impl PublishedChecksum {
 
 #[cfg(test)]
 mod tests {
-    use super::{Algorithm, published};
+    use super::{Algorithm, line_of, published};
+
+    #[test]
+    fn a_list_gives_the_line_of_exactly_this_file() {
+        let list = "01  a.tgz.sig\n02  data.tgz\n03 *a.tgz\n";
+        assert_eq!(line_of(list, "a.tgz"), Some("03 *a.tgz"));
+        assert_eq!(line_of(list, "b.tgz"), None);
+        assert_eq!(Algorithm::named_in("sha256sums.txt"), Some(Algorithm::Sha256));
+    }
 
     #[test]
     fn a_checksum_is_read_in_every_form_that_publishers_write() {

@@ -58,7 +58,7 @@ pub(super) struct Download {
 pub(super) enum ChecksumSource {
     /// In the module.
     Sha512(String),
-    /// In a file with one of these suffixes.
+    /// In a file with one of these suffixes. One without a dot in front is the name of a list in the same folder.
     Beside(Vec<(String, Algorithm)>),
     /// The module does not say.
     IfPublished,
@@ -227,7 +227,8 @@ impl fmt::Display for Recipe {
 impl ChecksumSource {
     fn parse(sha512: Option<&str>, suffixes: Option<&str>) -> Result<Self, BadSource> {
         let file = |suffix: &str| {
-            let is_plain = suffix.starts_with('.') && suffix.chars().all(|c| c.is_ascii_alphanumeric() || c == '.');
+            let is_plain = (suffix.starts_with('.') || suffix.contains("sums"))
+                && suffix.chars().all(|c| c.is_ascii_alphanumeric() || c == '.');
             match Algorithm::named_in(suffix).filter(|_| is_plain) {
                 Some(algorithm) => Ok((suffix.to_owned(), algorithm)),
                 None => Err(bad(suffix, "is not a suffix with .sha512, .sha256 or .sha1 in it")),

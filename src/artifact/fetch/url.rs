@@ -69,8 +69,7 @@ impl Fetcher<'_> {
             ChecksumSource::Beside(files) => self.required_checksum(url, files).await.map(Some),
             ChecksumSource::IfPublished => {
                 for algorithm in [Algorithm::Sha512, Algorithm::Sha1] {
-                    if let Ok(published) = self.checksum_at(format!("{url}{}", algorithm.extension()), algorithm).await
-                    {
+                    if let Ok(published) = self.checksum_at(url, algorithm.extension(), algorithm).await {
                         return Ok(Some(published));
                     }
                 }
@@ -86,7 +85,7 @@ impl Fetcher<'_> {
         files: &[(String, Algorithm)],
     ) -> Result<PublishedChecksum, ArtifactError> {
         for (suffix, algorithm) in files {
-            match self.checksum_at(format!("{url}{suffix}"), *algorithm).await {
+            match self.checksum_at(url, suffix, *algorithm).await {
                 Err(ArtifactError::Download { fault: DownloadFault::Absent(_), .. }) => {}
                 outcome => return outcome,
             }
@@ -101,12 +100,21 @@ impl Fetcher<'_> {
         }
     }
 
-    async fn checksum_at(&self, url: String, algorithm: Algorithm) -> Result<PublishedChecksum, ArtifactError> {
+    /// `suffix` is that of a checksum file, or the name of a list in the folder of the download.
+    async fn checksum_at(
+        &self,
+        download: &str,
+        suffix: &str,
+        algorithm: Algorithm,
+    ) -> Result<PublishedChecksum, ArtifactError> {
+        let in_list = download.rsplit_once('/').filter(|_| !suffix.starts_with('.'));
+        let url = in_list.map_or_else(|| format!("{download}{suffix}"), |(folder, _)| format!("{folder}/{suffix}"));
         let text = match self.text_at(&url, MAX_SUMS).await {
             Err(ArtifactError::TooLarge { .. }) => String::new(),
             text => text?,
         };
-        match checksum::published(&text, algorithm) {
+        let own = in_list.map_or(Some(text.as_str()), |(_, file_name)| checksum::line_of(&text, file_name));
+        match own.and_then(|own| checksum::published(own, algorithm)) {
             Some(digits) => Ok(PublishedChecksum { algorithm, digits, publisher: url }),
             None => Err(self.download_error(&url, wrong_content(&text, "a checksum"))),
         }

@@ -180,6 +180,7 @@ fn sources(known: &'static [&'static str]) -> Part<Vec<ArtifactSource>, Scope> {
         /// Its checksum.
         sha512 = prop("sha512", text()).optional("as `checksum` says"),
         /// The suffix of the vendor's checksum file, such as `.sha512` or `.sha256.txt`; of several, one must exist.
+        /// Or the name of a list in the same folder, such as `sha256sums.txt`.
         checksum = prop("checksum", text()).optional("`.sha512` or `.sha1`, if the server has one"),
         /// The address of a list of releases in JSON. Its first address that fits is taken; `*` stands for a build number.
         listed_at = prop("listed-at", only_template(known)).optional("the address is complete"),

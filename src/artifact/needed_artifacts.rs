@@ -157,7 +157,7 @@ impl Search<'_> {
             }
             _ => {}
         }
-        for required in module.requires.iter().filter(|_| depth < MAX_DEPTH) {
+        for required in module.required_by(user.role.filter(|_| depth == 0)).filter(|_| depth < MAX_DEPTH) {
             if depth > 0 || !self.may_be_bundled(required, key.as_ref(), user.role) {
                 self.module(&required.module.value, user, depth + 1);
             }

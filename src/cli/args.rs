@@ -88,6 +88,8 @@ pub enum EsplanCommand {
     Logs(super::logs::LogsFlags),
     /// Write what a client of a service needs: addresses, the CA, and files with its login; no host is contacted.
     Client(client::ClientFlags),
+    /// Write the targets of metrics and the rules of alerts as files; no host is contacted.
+    Metrics(super::metrics::MetricsFlags),
     /// Show the scheduled jobs: last and next runs, where, and how they ended.
     Jobs(jobs::JobsFlags),
     /// Show which gates and safety rules would block a rollout now, and why.

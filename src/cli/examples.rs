@@ -255,6 +255,12 @@ Examples:
   esplan init --secure --hosts node1,node2,node3 --with MODULE,MODULE
                                        write one for hosts over SSH, with these services, TLS and logins";
 
+pub(super) const METRICS: &str = "\
+Examples:
+  esplan metrics                       write the files into metrics/
+  esplan metrics --out ../monitoring/logs
+                                       write them into this folder";
+
 pub(super) const CLIENT: &str = "\
 Examples:
   esplan client SERVICE                write the files into clients/, and show a first command

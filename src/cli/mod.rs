@@ -39,6 +39,7 @@ mod logs;
 mod lost_lock;
 mod maintain;
 mod manual;
+mod metrics;
 mod module_tests;
 mod module_updates;
 mod modules;
@@ -87,6 +88,7 @@ pub fn esplan() -> Exit {
             }
             Some(EsplanCommand::Init(flags)) => init::init(&args.common, flags, &terminal).await,
             Some(EsplanCommand::Client(flags)) => client::client(&args.common, flags, &terminal).await,
+            Some(EsplanCommand::Metrics(flags)) => metrics::metrics(&args.common, flags, &terminal).await,
             Some(EsplanCommand::Lock(flags)) => lock::lock(&args.common, flags, &terminal).await,
             Some(EsplanCommand::Recover(flags)) => recover::recover(&args.common, flags, &terminal).await,
             Some(EsplanCommand::Modules(flags)) => modules::modules(&args.common, flags, &terminal),

@@ -29,6 +29,8 @@ mod launch;
 mod limits;
 mod live;
 mod logs;
+mod metrics;
+mod metrics_files;
 mod missing_secrets;
 mod needs;
 mod neighbours;
@@ -116,6 +118,8 @@ pub struct Platform {
     pub secrets: BTreeMap<String, Secret>,
     /// The jobs of `esapply run`, by role, name and host.
     pub jobs: Vec<DesiredJob>,
+    /// The files of `esplan metrics` by name; none unless a role collects metrics.
+    pub metrics_files: BTreeMap<String, String>,
     /// Accepted drift: files that were changed on their hosts, by path, and overriding settings, by key.
     pub accepted: BTreeMap<InstanceId, BTreeMap<String, Acceptance>>,
     /// Contradictions in the file that block a plan.

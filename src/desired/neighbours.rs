@@ -6,6 +6,7 @@ use super::declaration::Declaration;
 use super::draft::InstanceDraft;
 use super::exports::{EndpointWithAccount, Exporter};
 use super::external::ExternalInstance;
+use super::metrics::monitored;
 use super::needs::{NeedsCollector, PlatformNeeds};
 use super::used_services::{Providers, UsedNames};
 use crate::config::{params_of, ports_of, template_params, version_of, with_nodes_of_ports};
@@ -31,6 +32,8 @@ pub(super) struct Neighbours {
     modules: BTreeMap<String, SharedValue>,
     services: BTreeMap<ServiceName, ServiceValues>,
     providers: Providers,
+    /// The name `monitored`, if a role collects metrics.
+    pub(super) monitored: Option<Context>,
     needs: PlatformNeeds,
     /// The instances of external roles.
     pub(super) external: BTreeMap<InstanceId, ExternalInstance>,
@@ -94,6 +97,7 @@ impl Neighbours {
             modules: modules.into_iter().map(|(name, entries)| (name, SharedValue::list(entries))).collect(),
             services: services.collect(),
             providers,
+            monitored: monitored(declaration, drafts, exporter),
             needs: PlatformNeeds::default(),
             external,
             none: SharedValue::list([]),
@@ -128,14 +132,19 @@ impl Neighbours {
         self
     }
 
-    /// `service` and `services` for the instances of a service. `named` are the modules in its templates: those without
-    /// an instance are empty lists.
-    fn context(&self, service: &ServiceName, named: &BTreeSet<String>) -> Context {
+    /// `service` and `services` for the instances of a service, and `monitored` if they collect metrics. Modules that the
+    /// templates name and that have no instance are empty lists.
+    fn context(&self, service: &ServiceName, module: &Module) -> Context {
+        let named = named_modules(module);
         let with_instances = self.modules.iter().map(|(name, instances)| (name.clone(), instances.clone()));
         let without = named.iter().filter(|name| !self.modules.contains_key(*name));
         let services = with_instances.chain(without.map(|name| (name.clone(), self.none.clone())));
         let service = self.services.get(service).map_or(&self.none, |values| &values.service);
-        Context::of([("service".to_owned(), service.clone()), ("services".to_owned(), SharedValue::map(services))])
+        let names = [("service".to_owned(), service.clone()), ("services".to_owned(), SharedValue::map(services))];
+        match self.monitored.as_ref().filter(|_| module.collects_metrics.is_some()) {
+            Some(monitored) => Context::of(names).and(monitored),
+            None => Context::of(names),
+        }
     }
 
     /// `peers`: the other instances of its service.
@@ -292,7 +301,7 @@ impl<'a> ServiceContexts<'a> {
     pub(super) fn of(&mut self, draft: &InstanceDraft<'a>, mistakes: &mut Diagnostics) -> Option<&UsedNames> {
         let (service, module) = (&draft.role.service, draft.module);
         let names = self.of_roles.entry(draft.common.number).or_insert_with(|| {
-            let make = || self.neighbours.context(service, &named_modules(module));
+            let make = || self.neighbours.context(service, module);
             let services = self.of_services.entry((service, &module.name.value)).or_insert_with(make);
             let context = draft.common.context(self.cluster).and(services);
             let used = self.neighbours.providers.names_for(draft, &context, mistakes)?;

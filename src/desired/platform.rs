@@ -15,7 +15,7 @@ use super::scheduled::{ScheduledJobs, with_software};
 use super::used_services::UsedNames;
 use super::{
     Acceptance, DesiredFile, DesiredProcess, DesiredService, Inputs, Instance, Platform, adoption, files, generations,
-    host_requirements, hosts, jobs, launch, limits, overruled_keys, systemd, tls_names,
+    host_requirements, hosts, jobs, launch, limits, metrics_files, overruled_keys, systemd, tls_names,
 };
 use crate::diag::{Code, Diag, Diagnostics};
 use crate::expr::{Context, Memo, SharedValue, Watched};
@@ -58,6 +58,7 @@ pub(super) fn render(
         services,
         secrets: secrets.iter().map(|(name, secret)| (name.clone(), secret.clone())).collect(),
         jobs,
+        metrics_files: metrics_files::all(declaration, neighbours.monitored.as_ref(), mistakes),
         accepted: accepted(cluster),
         file_conflicts: FileConflicts::default(),
         objections,

@@ -89,7 +89,7 @@ impl SoftwareUse<'_> {
         let own = used(module);
         let mut required = BTreeMap::new();
         let mut names = Map::new();
-        for need in &module.requires {
+        for need in module.required_by(self.role) {
             let bundled = own.as_ref().and_then(|own| self.bundled(need, own));
             let is_bundled = bundled.is_some();
             let name = &need.module.value;
@@ -101,7 +101,7 @@ impl SoftwareUse<'_> {
             names.insert(context::snake(name.as_str()), about);
             required.insert(name.clone(), other);
         }
-        let own = own.filter(|_| required.len() == module.requires.len())?;
+        let own = own.filter(|_| required.len() == module.required_by(self.role).count())?;
         names.insert("version".into(), own.version.as_str().into());
         names.insert("software".into(), own.home.as_str().into());
         if module.has_parts() {

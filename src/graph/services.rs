@@ -3,6 +3,7 @@
 use crate::desired::Platform;
 use crate::model::{Module, ModuleName, ServiceName};
 use petgraph::Direction;
+use petgraph::algo::has_path_connecting;
 use petgraph::graph::{DiGraph, NodeIndex};
 use petgraph::visit::{Bfs, Reversed};
 use std::collections::BTreeMap;
@@ -12,10 +13,12 @@ pub(super) type ServiceGraph = DiGraph<ServiceName, ()>;
 
 /// The graph of services, in the order of their names.
 pub(super) fn edges(platform: &Platform) -> ServiceGraph {
-    edges_where(platform, |_, _| true)
+    let mut graph = edges_where(platform, |_, _| true);
+    put_collectors_last(platform, &mut graph);
+    graph
 }
 
-/// The same without the edges of `changes-after`.
+/// The same without the edges of `changes-after`, and those to collectors.
 pub(super) fn edges_of_need(platform: &Platform) -> ServiceGraph {
     edges_where(platform, |module, other| module.changes_after.iter().all(|unneeded| unneeded.value != *other))
 }
@@ -35,6 +38,22 @@ fn edges_where(platform: &Platform, counts: fn(&Module, &ModuleName) -> bool) ->
         }
     }
     graph
+}
+
+/// A service that collects metrics changes after all that do not need it. So it learns of a target when that serves, and
+/// raises no alert for one that is still to come.
+fn put_collectors_last(platform: &Platform, graph: &mut ServiceGraph) {
+    let collects = |node: &NodeIndex| {
+        platform.services.get(&graph[*node]).is_some_and(|service| service.module.collects_metrics.is_some())
+    };
+    let (collectors, others): (Vec<NodeIndex>, Vec<NodeIndex>) = graph.node_indices().partition(collects);
+    for collector in collectors {
+        for other in &others {
+            if !has_path_connecting(&*graph, collector, *other, None) {
+                graph.update_edge(*other, collector, ());
+            }
+        }
+    }
 }
 
 fn of_module<'a>(platform: &'a Platform, module: &'a ModuleName) -> impl Iterator<Item = &'a ServiceName> {

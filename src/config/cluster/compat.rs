@@ -58,7 +58,7 @@ pub(super) fn check(cluster: &Cluster, modules: &VersionModules, broken: &[Modul
             continue;
         };
         let own = place_of_version(cluster, role, &module.name.value);
-        for need in &module.requires {
+        for need in module.required_by(Some(role)) {
             let Some(other) = modules.get(&need.module.value) else { continue };
             let other_version = place_of_version(cluster, role, &other.name.value);
             if let (Some(own), Some(other_version)) = (own, other_version)
@@ -104,7 +104,7 @@ pub(super) fn missing(cluster: &Cluster, modules: &VersionModules, broken: &[Mod
             continue;
         };
         // What runs a service that es_cluster does not manage is not its concern.
-        let required = module.requires.iter().filter(|_| role.external.is_empty());
+        let required = module.required_by(Some(role)).filter(|_| role.external.is_empty());
         let required = required.filter_map(|need| modules.get(&need.module.value));
         for used in std::iter::once(module).chain(required) {
             let name = &used.name.value;
@@ -127,7 +127,7 @@ pub(super) fn missing(cluster: &Cluster, modules: &VersionModules, broken: &[Mod
 /// The versions of a required module that a role works with, in words.
 fn fitting(cluster: &Cluster, role: &Role, module: &Module, required: &ModuleName, cx: &Cx) -> Option<String> {
     let version = place_of_version(cluster, role, &module.name.value)?.version;
-    let need = module.requires.iter().find(|need| need.module.value == *required)?;
+    let need = module.required_by(Some(role)).find(|need| need.module.value == *required)?;
     let row = applying_row(&need.rows, version).unwrap_or_else(|(when, error)| {
         cx.fail(unevaluable(when, &error, format!("for `{}` {version}", module.name)))
     })?;

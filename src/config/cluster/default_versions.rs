@@ -53,8 +53,9 @@ pub(super) fn add(cluster: &mut Cluster, modules: &IndexMap<ModuleName, Arc<Modu
 
 fn add_brought(cluster: &mut Cluster, modules: &IndexMap<ModuleName, Arc<Module>>) {
     let in_use = cluster.roles.iter().chain(&cluster.external).filter_map(|role| modules.get(&role.module.value));
+    let exporters = in_use.clone().filter_map(|module| Some(&module.metrics.as_ref()?.exporter.as_ref()?.module.value));
     let brought: BTreeSet<&ModuleName> =
-        in_use.flat_map(|module| &module.brings).map(|role| &role.module.value).collect();
+        in_use.flat_map(|module| &module.brings).map(|role| &role.module.value).chain(exporters).collect();
     for role in cluster.roles.iter().filter(|role| brought.contains(&role.module.value)) {
         let name = &role.module.value;
         let module = modules.get(name).filter(|module| needs_version(module) && !role.versions.contains_key(name));
@@ -79,8 +80,8 @@ fn requiring<'a>(
     name: &ModuleName,
 ) -> Vec<(&'a Role, &'a Arc<Module>)> {
     let with_modules = cluster.roles.iter().filter_map(|role| Some((role, modules.get(&role.module.value)?)));
-    let requires = |module: &Module| module.requires.iter().any(|requirement| requirement.module.value == *name);
-    with_modules.filter(|(role, module)| requires(module) && !role.versions.contains_key(name)).collect()
+    let requires = |role: &Role, module: &Module| module.required_by(Some(role)).any(|need| need.module.value == *name);
+    with_modules.filter(|(role, module)| requires(role, module) && !role.versions.contains_key(name)).collect()
 }
 
 fn newest_fitting(cluster: &Cluster, module: &Module, requiring: &[(&Role, &Arc<Module>)]) -> Option<Version> {
@@ -88,7 +89,8 @@ fn newest_fitting(cluster: &Cluster, module: &Module, requiring: &[(&Role, &Arc<
     let fits = |version: &&Version| {
         requiring.iter().all(|(role, requiring)| {
             let Some(own) = version_of(cluster, role, &requiring.name.value) else { return true };
-            let mut requirements = requiring.requires.iter().filter(|requirement| requirement.module.value == *name);
+            let mut requirements =
+                requiring.required_by(Some(role)).filter(|requirement| requirement.module.value == *name);
             requirements.all(|requirement| accepts(&requirement.rows, own, version))
         })
     };

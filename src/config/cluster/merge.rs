@@ -65,7 +65,11 @@ pub(super) fn place_of_version<'a>(
 /// The modules of all roles, what they require, and the supervisor's.
 pub(super) fn in_use(cluster: &Cluster, modules: &IndexMap<ModuleName, Arc<Module>>) -> Vec<ModuleName> {
     let roles = cluster.roles.iter().chain(&cluster.external);
-    let mut wanted: Vec<ModuleName> = roles.map(|role| role.module.value.clone()).collect();
+    let mut wanted: Vec<ModuleName> = roles.clone().map(|role| role.module.value.clone()).collect();
+    for role in roles {
+        let required = modules.get(&role.module.value).into_iter().flat_map(|module| module.required_by(Some(role)));
+        wanted.extend(required.map(|need| need.module.value.clone()));
+    }
     wanted.extend(ModuleName::new(cluster.supervisor.as_str()));
     let mut used: Vec<ModuleName> = Vec::new();
     while let Some(name) = wanted.pop() {

@@ -23,6 +23,7 @@ mod includes;
 mod keys;
 mod limits;
 pub(super) mod merge;
+mod metrics;
 mod named;
 mod platform;
 pub(super) mod ports;

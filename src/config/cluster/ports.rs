@@ -42,7 +42,8 @@ pub fn ports_of(module: &Module, params: &IndexMap<Name, Value>, version: Option
         }
         _ => None,
     };
-    let mut ports: IndexMap<Name, u16> = module.params.iter().filter_map(port).collect();
+    let mut ports: IndexMap<Name, u16> =
+        module.params.iter().filter(|(name, _)| !module.gives_to_exporter(name)).filter_map(port).collect();
     let mut described: Vec<u16> = ports.values().copied().collect();
     for (param, number) in ports_of_nodes(params) {
         // The first node with the port of a parameter describes that port, and is no other one.

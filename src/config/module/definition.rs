@@ -18,6 +18,7 @@ use super::job::{Job, jobs};
 use super::kinds::{expr, module_name, module_names, sentence, template};
 use super::live::LiveSetting;
 use super::logs::LogFormat;
+use super::metrics::{AlertRule, MetricsCollector, MetricsSection, alert_rules, collector_section, metrics_section};
 use super::names::snake;
 use super::needs::{ClientLogin, ClientNeed, Provision, client_login};
 use super::overrides::Overrides;
@@ -204,6 +205,12 @@ node! {
         tools: IndexMap<Name, Tool> = tools(),
         /// How the logs of the process are read.
         logs: LogFormat = child("logs", LogFormat::parts()).or_empty(),
+        /// Where an instance serves its metrics. It replaces `metrics` of `exports`.
+        metrics: Option<MetricsSection> = metrics_section().optional(),
+        /// A condition over its metrics that an operator must hear of.
+        alerts: Vec<AlertRule> = alert_rules(),
+        /// The module reads the metrics of all others, and changes after them. A role of it turns their metrics on.
+        collects_metrics: Option<MetricsCollector> = collector_section().optional(),
         /// Notes of the release that the text comes from.
         release: ReleaseNotes = ReleaseNotes::parts(),
     }
@@ -222,12 +229,21 @@ impl Module {
         whole.unwrap_or_else(|_| self.rule("rule"))
     }
 
-    /// The parameters that are ports and have a default, each with that.
+    /// The parameters that are ports and have a default, each with that. Those for metrics are left out: a process that was
+    /// started by hand does not have them.
     pub fn default_ports(&self) -> impl Iterator<Item = (&Name, u16)> {
-        self.params.iter().filter_map(|(name, param)| match (&param.kind, &param.default) {
-            (ParamType::Port, Some(Value::Int(port))) => Some((name, u16::try_from(*port).ok()?)),
-            _ => None,
+        let is_for_metrics = |name: &Name| self.metrics.as_ref().is_some_and(|metrics| metrics.ports.contains(name));
+        self.params.iter().filter(move |(name, _)| !is_for_metrics(name)).filter_map(|(name, param)| {
+            match (&param.kind, &param.default) {
+                (ParamType::Port, Some(Value::Int(port))) => Some((name, u16::try_from(*port).ok()?)),
+                _ => None,
+            }
         })
+    }
+
+    /// Whether its exporter gets the value of a parameter. An instance does not listen on such a port itself.
+    pub fn gives_to_exporter(&self, param: &Name) -> bool {
+        self.metrics.iter().flat_map(|metrics| &metrics.exporter).any(|exporter| exporter.takes.contains(param))
     }
 
     /// The parameter with the port for clients: its first port.

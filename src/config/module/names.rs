@@ -38,6 +38,9 @@ pub const PARTS: &[&str] = &["contains", "lacks"];
 /// In all texts about an instance, if the module has a section of this name.
 pub const TLS: &str = "tls";
 
+/// In all texts about an instance, if the module has `collects-metrics`.
+pub const MONITORED: &str = "monitored";
+
 /// In `reloads` and `reload` of that section.
 pub(super) const TLS_RELOAD: &[&str] = &["changes"];
 

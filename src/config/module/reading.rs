@@ -4,6 +4,7 @@ use super::artifact::add_part_names;
 use super::definition::{Module, own_name};
 use super::exports::add_used_names;
 use super::files::FileContent;
+use super::metrics::add_metrics_names;
 use super::names;
 use super::needs::add_login_names;
 use super::params::params_section;
@@ -88,6 +89,7 @@ fn scope_of(
     scope.loose = !has_all_params || required.iter().any(|name| !modules.contains(name));
     add_part_names(module, &mut scope);
     add_tls_name(module, &mut scope);
+    add_metrics_names(module, &mut scope);
     add_used_names(module, &mut scope);
     add_login_names(module, &mut scope);
     scope.add_lets(named_expression().many().read(module, &()).unwrap_or_default());
@@ -101,8 +103,9 @@ fn checked_templates(
     scope: &Scope,
 ) -> IndexMap<String, Template> {
     let of_tools = module.tools.values().flat_map(|tool| tool.files.values());
-    let of_jobs = module.jobs.values().flat_map(|job| job.files.values()).chain(of_tools).map(|file| &file.content);
-    let contents = module.files.iter().map(|file| &file.content).chain(of_jobs);
+    let of_collector = module.collects_metrics.iter().flat_map(|collector| collector.files.values());
+    let plain = module.jobs.values().flat_map(|job| job.files.values()).chain(of_tools).chain(of_collector);
+    let contents = module.files.iter().map(|file| &file.content).chain(plain.map(|file| &file.content));
     let more = if module.scheduled_jobs().is_some() { names::SCHEDULED } else { &[] };
     let of_clients = module.client.files.values().map(|file| (&file.content, names::CLIENT));
     let used: BTreeMap<&String, &[&str]> = of_clients

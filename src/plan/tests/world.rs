@@ -239,6 +239,7 @@ pub(crate) fn platform_of(roles: &[RoleSpec]) -> Platform {
         services,
         secrets,
         jobs,
+        metrics_files: BTreeMap::new(),
         accepted,
         file_conflicts: declared,
         objections: BTreeMap::new(),

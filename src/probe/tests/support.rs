@@ -182,6 +182,7 @@ pub(super) fn platform_of(module: Module, ports: &[u16]) -> Platform {
         services: [(service.name.clone(), service)].into(),
         secrets: BTreeMap::new(),
         jobs: Vec::new(),
+        metrics_files: BTreeMap::new(),
         accepted: BTreeMap::new(),
         file_conflicts: crate::model::FileConflicts::default(),
         objections: BTreeMap::new(),

@@ -26,6 +26,10 @@ pub fn explain(module: &Module, verbose: bool) -> String {
         change(&mut page, module);
     }
     jobs(&mut page, module);
+    if !module.alerts.is_empty() {
+        page.head("Alerts, where metrics are collected");
+        module.alerts.iter().for_each(|rule| page.line(2, &sentences::alert(rule)));
+    }
     page.text
 }
 

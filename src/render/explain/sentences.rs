@@ -2,9 +2,14 @@
 
 use super::super::words::{and, duration};
 use crate::model::{
-    ArtifactSource, Expr, FileFormat, Hook, HttpMethod, Module, Name, NamedNodes, Param, ParamType, Probe, ProbeKind,
-    ProbeOn, RequirementRow, SourceKind, Value, ValueProbe, Version,
+    AlertRule, ArtifactSource, Expr, FileFormat, Hook, HttpMethod, Module, Name, NamedNodes, Param, ParamType, Probe,
+    ProbeKind, ProbeOn, RequirementRow, SourceKind, Value, ValueProbe, Version,
 };
+
+/// An alert: its name, when it fires, and its message.
+pub(super) fn alert(rule: &AlertRule) -> String {
+    format!("{} ({}, after {}): {}", rule.name, rule.severity, duration(rule.holds_for), rule.says)
+}
 
 /// A type as a module writes it, with its limits.
 pub(super) fn kind(kind: &ParamType) -> String {

@@ -1,0 +1,108 @@
+//! `monitored`: the targets and the alerts of the platform, for the module that collects metrics.
+
+use super::declaration::Declaration;
+use super::draft::InstanceDraft;
+use super::exports::Exporter;
+use crate::diag::Diagnostics;
+use crate::expr::{Context, SharedValue, url_host};
+use crate::model::{AlertRule, Cluster, InstanceId, MONITORED, MetricsSection, Module, ModuleName, Name, Role, Value};
+use serde_json::{Value as Json, json};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The path of a section `metrics` that names none.
+const USUAL_PATH: &str = "/metrics";
+
+/// The values in one entry of `monitored.targets`. A template may work and write in proportion to them.
+const VALUES_OF_TARGET: usize = 16;
+
+/// Where the metrics of an instance are.
+struct MetricsAddress {
+    url: String,
+    /// The CAs of its certificate.
+    ca: Option<String>,
+    /// The instance that serves them, if it is another one.
+    exporter: Option<String>,
+}
+
+/// The name `monitored`; `None` if no role collects metrics. `exporter` describes an instance that has clients.
+pub(super) fn monitored(
+    declaration: Declaration<'_>,
+    drafts: &BTreeMap<InstanceId, InstanceDraft<'_>>,
+    exporter: fn(&Cluster, &InstanceDraft<'_>) -> Option<Exporter>,
+) -> Option<Context> {
+    let Declaration { cluster, modules, .. } = declaration;
+    let (_, collector) = collecting_role(declaration)?;
+    let mut targets = Vec::new();
+    let mut authorities = BTreeSet::new();
+    let mut with_alerts: BTreeSet<&ModuleName> = [&collector.name.value].into();
+    for draft in drafts.values().filter(|draft| draft.module.process.is_some() && draft.sound) {
+        let module = draft.module;
+        let address = match module.metrics_on(draft.role, &draft.id.host) {
+            Some(section) => own_port(draft, section),
+            None if has_metrics_in_exports(module) => exporter(cluster, draft).as_ref().and_then(exported),
+            None => None,
+        };
+        let Some(address) = address else { continue };
+        targets.push(target(draft, &address));
+        authorities.extend(address.ca);
+        with_alerts.insert(&module.name.value);
+    }
+    let with_alerts = with_alerts.into_iter().filter_map(|name| modules.get(name));
+    let alerts: Vec<Json> =
+        with_alerts.flat_map(|module| module.alerts.iter().map(|rule| alert(&module.name.value, rule))).collect();
+    let ca: Vec<&str> = authorities.iter().map(|pem| pem.trim_end()).collect();
+    let value = SharedValue::new(&json!({ "targets": targets, "alerts": alerts, "ca": ca.join("\n") }));
+    Some(Context::new(&json!({})).with_answer([(MONITORED.to_owned(), value)], targets.len() * VALUES_OF_TARGET))
+}
+
+/// The first role by name that collects metrics. An external one goes first, because it needs the files.
+pub(super) fn collecting_role(Declaration { cluster, modules, .. }: Declaration<'_>) -> Option<(&Role, &Module)> {
+    let roles = cluster.external.iter().chain(&cluster.roles);
+    let with_modules = roles.filter_map(|role| Some((role, &**modules.get(&role.module.value)?)));
+    let collecting = with_modules.filter(|(_, module)| module.collects_metrics.is_some());
+    collecting.min_by_key(|(role, _)| (role.external.is_empty(), role.id.clone()))
+}
+
+/// A section `metrics` replaces the line of `exports`, also while it is off.
+fn has_metrics_in_exports(module: &Module) -> bool {
+    module.metrics.is_none() && module.exports.as_ref().is_some_and(|exports| exports.metrics.is_some())
+}
+
+fn own_port(draft: &InstanceDraft<'_>, section: &MetricsSection) -> Option<MetricsAddress> {
+    let is_open = |name: &&Name| draft.common.ports.contains_key(*name) || draft.module.gives_to_exporter(name);
+    let Value::Int(port) = draft.common.params.get(section.ports.iter().find(is_open)?)? else { return None };
+    let path = section.path.as_deref().unwrap_or(USUAL_PATH);
+    Some(MetricsAddress {
+        url: format!("http://{}:{port}{path}", url_host(&draft.host.address.value)),
+        ca: None,
+        exporter: section.exporter.as_ref().map(|_| format!("{}@{}", draft.role.exporter_name(), draft.id.host)),
+    })
+}
+
+/// The first endpoint that has metrics. Mistakes in `exports` are reported where clients read them.
+fn exported(exporter: &Exporter) -> Option<MetricsAddress> {
+    let mut endpoints = exporter.endpoints(&mut Diagnostics::new()).into_iter().map(|one| one.endpoint);
+    endpoints.find_map(|endpoint| Some(MetricsAddress { url: endpoint.metrics?, ca: endpoint.ca, exporter: None }))
+}
+
+/// An entry of `monitored.targets`.
+fn target(draft: &InstanceDraft<'_>, address: &MetricsAddress) -> Json {
+    let (scheme, rest) = address.url.split_once("://").unwrap_or(("http", address.url.as_str()));
+    let (rest, query) = rest.split_once('?').unwrap_or((rest, ""));
+    let (host_port, path) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
+    let query: BTreeMap<&str, &str> = query.split('&').filter_map(|pair| pair.split_once('=')).collect();
+    json!({
+        "instance": draft.id.to_string(), "role": draft.id.role.as_str(), "host": draft.id.host.as_str(),
+        "zone": draft.host.zone, "service": draft.role.service.as_str(), "module": draft.module.name.as_str(),
+        "scheme": scheme, "host_port": host_port, "path": path, "query": query, "exporter": address.exporter,
+    })
+}
+
+/// An entry of `monitored.alerts`.
+fn alert(module: &ModuleName, rule: &AlertRule) -> Json {
+    json!({
+        "module": module.as_str(), "name": rule.name, "severity": rule.severity, "in_restarts": rule.in_restarts,
+        "holds_for": u64::try_from(rule.holds_for.as_millis()).unwrap_or(u64::MAX),
+        "query": rule.query, "says": rule.says, "next": rule.next,
+    })
+}

@@ -18,6 +18,7 @@ mod file;
 mod files;
 mod free;
 mod generations;
+mod host_logs;
 mod host_requirements;
 mod hosts;
 mod incomplete;

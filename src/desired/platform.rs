@@ -15,7 +15,7 @@ use super::scheduled::{ScheduledJobs, with_software};
 use super::used_services::UsedNames;
 use super::{
     Acceptance, DesiredFile, DesiredProcess, DesiredService, Inputs, Instance, Platform, adoption, files, generations,
-    host_requirements, hosts, jobs, launch, limits, metrics_files, overruled_keys, systemd, tls_names,
+    host_logs, host_requirements, hosts, jobs, launch, limits, metrics_files, overruled_keys, systemd, tls_names,
 };
 use crate::diag::{Code, Diag, Diagnostics};
 use crate::expr::{Context, Memo, SharedValue, Watched};
@@ -36,6 +36,7 @@ pub(super) fn render(
 ) -> Platform {
     let cluster = declaration.cluster;
     let mut drafts = draft::all(declaration, mistakes);
+    host_logs::add(cluster, &mut drafts);
     tls_names::add(declaration, &mut drafts, mistakes);
     let secrets = &mut secrets.clone();
     let neighbours = Neighbours::of(declaration, &drafts, mistakes).with_needs(cluster, &drafts, secrets, mistakes);

@@ -33,6 +33,7 @@ mod elasticsearch;
 mod ensemble;
 mod faults;
 mod first_page;
+mod flow_support;
 mod held;
 mod hostile;
 mod import;

@@ -1,0 +1,17 @@
+# {{ instance.name }}: written by es_cluster, edits by hand are drift.
+service:
+  telemetry:
+    logs:
+      level: {{ log_level }}
+      disable_stacktrace: true
+    metrics:
+{%- if metrics %}
+      readers:
+      - pull:
+          exporter:
+            prometheus:
+              host: {{ host.address }}
+              port: {{ metrics_port }}
+{%- else %}
+      level: none
+{%- endif %}

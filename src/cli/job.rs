@@ -197,7 +197,14 @@ impl JobRun<'_> {
         };
         let services = self.connections.services();
         let rounds = JobRounds { services: &*services, service, setting, terminal };
-        match if self.flags.dry_run { rounds.show().await } else { rounds.run(self.job.within, still_locked).await } {
+        let ended = if self.flags.dry_run {
+            rounds.show().await
+        } else if self.job.has_one_round {
+            rounds.run_once().await
+        } else {
+            rounds.run(self.job.within, still_locked).await
+        };
+        match ended {
             Ok(()) => JobOutcome { exit: Exit::Done, end: "done", failure: None },
             Err(why) => JobOutcome { exit: Exit::Error, end: "failed", failure: Some(format!("{}: {why}", self.job)) },
         }

@@ -30,9 +30,22 @@ pub(super) struct JobRounds<'a> {
 impl JobRounds<'_> {
     /// Prints what is left, and changes nothing.
     pub(super) async fn show(&self) -> Result<(), String> {
-        let left = self.left().await?;
-        self.terminal.print(&format!("{}\n", if left.is_empty() { NOTHING_LEFT.to_owned() } else { left.join("\n") }));
+        self.print(&self.left().await?);
         Ok(())
+    }
+
+    /// Does what is left at this moment, and prints it.
+    pub(super) async fn run_once(&self) -> Result<(), String> {
+        let left = self.left().await?;
+        if !left.is_empty() {
+            self.services.write_setting(self.service, self.setting, &Value::from(left.clone())).await?;
+        }
+        self.print(&left);
+        Ok(())
+    }
+
+    fn print(&self, left: &[String]) {
+        self.terminal.print(&format!("{}\n", if left.is_empty() { NOTHING_LEFT.to_owned() } else { left.join("\n") }));
     }
 
     /// Does rounds until nothing was left both before and after one of them. That round may have tidied up.

@@ -235,6 +235,17 @@ fn schedules(store: &str, role: &str) -> Vec<(String, usize)> {
 }
 
 #[test]
+fn a_job_brings_its_schedule_where_a_parameter_asks_for_it() {
+    let job = "job \"clean\" { command \"/bin/true\"; schedule every=\"1h\" when=\"days\"; }\n    params {\n \
+               days type=\"int\" optional=#true\n";
+    let counts =
+        |role| schedules(job, role).into_iter().map(|(name, count)| format!("{name}={count}")).collect::<Vec<_>>();
+    assert_eq!(counts(""), ["store-hot=0", "store=0"]);
+    assert_eq!(counts("days 3;"), ["store-hot=0", "store=1", "scheduler=0"]);
+    assert_eq!(counts("days 3; schedule \"clean\" at=\"2:17\";"), ["store-hot=0", "store=1", "scheduler=0"]);
+}
+
+#[test]
 fn a_schedule_places_the_program_that_runs_it() {
     let named = |name: &str, count| (name.to_owned(), count);
     let job = "job \"clean\" { command \"/bin/true\"; }\n    params {\n";

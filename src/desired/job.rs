@@ -25,6 +25,8 @@ pub struct DesiredJob {
     pub command: Vec<String>,
     /// In place of a command: the setting of a service that is written until it reads as an empty list.
     pub repeats: Option<(ServiceName, Name)>,
+    /// That setting is written only once.
+    pub has_one_round: bool,
     /// The command for `--dry-run`; empty if there is none.
     pub dry_run: Vec<String>,
     /// Its whole environment.

@@ -104,6 +104,7 @@ fn job(
         doc: spec.doc.clone(),
         command,
         repeats,
+        has_one_round: spec.repeat.as_ref().is_some_and(|repeat| repeat.once),
         dry_run,
         env,
         files: files.into(),

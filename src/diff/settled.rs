@@ -78,7 +78,8 @@ impl SettledValue {
         let observed = inventory.services.get(&service.name);
         let answered = observed.and_then(|observed| observed.settings.get(&rule.setting)?.as_ref().ok());
         let is_down = observed.is_none_or(|observed| observed.ready.is_empty());
-        undone.or(answered).cloned().map(Self::Known).or((rule.at_start && is_down).then_some(Self::BeforeStart))
+        let is_needed = (rule.at_start || rule.before_start) && is_down;
+        undone.or(answered).cloned().map(Self::Known).or(is_needed.then_some(Self::BeforeStart))
     }
 
     fn into_json(self) -> Value {

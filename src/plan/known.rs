@@ -46,8 +46,8 @@ impl<'a> Known<'a> {
             Change::Setting { service, instance: None, setting, .. } => {
                 let keeps_version = round.phases.get(service).is_some_and(UpgradePhase::keeps_version);
                 let rules = input.platform.services.get(service).into_iter().flat_map(|one| &one.module.settled);
-                let mut at_start = rules.filter(|rule| rule.at_start);
-                continued.contains(service) && keeps_version && at_start.any(|rule| rule.setting == *setting)
+                let mut needed = rules.filter(|rule| rule.before_start || rule.at_start && keeps_version);
+                continued.contains(service) && needed.any(|rule| rule.setting == *setting)
             }
             _ => change.instance().is_some_and(is_continued),
         });

@@ -135,6 +135,9 @@ impl<'a> RoundPlanner<'_, 'a> {
         if is_new {
             service.sequence.begin_lane(&graph::needed(known.input.platform, name));
         }
+        if is_first_pass && service.has_work() {
+            settings::add_before_start(known, declared, service.sequence);
+        }
         let up_before = service.up.clone();
         let outage = OutageCauses::of(&service);
         let mut has_steps = is_first_pass && outage.is_none() && start(&mut service);

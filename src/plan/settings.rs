@@ -27,8 +27,10 @@ pub(super) fn add(
     sequence: &mut Sequence,
 ) -> bool {
     // Undo records come first: they restore what was there before.
-    let waits = |change: &Change| is_late(change, service) || is_after_rollout(change, service);
-    let early = known.changes.iter().filter(|change| !waits(change) && !deletes(known, change));
+    let has_own_turn = |change: &Change| {
+        is_late(change, service) || is_after_rollout(change, service) || is_before_start(known, change, service)
+    };
+    let early = known.changes.iter().filter(|change| !has_own_turn(change) && !deletes(known, change));
     let mut drafts: Vec<StepDraft> = early.clone().filter_map(|change| service_draft(change, service)).collect();
     drafts.extend(majority::early(&known.input, service, up));
     drafts.extend(known.changes.iter().filter_map(|change| keeping_draft(known, change, service)));
@@ -55,6 +57,12 @@ fn add_by_instance(
             sequence.group(vec![StepDraft::new(format!("{} healthy", service.name), kind, vec![Reason::Follows])]);
         }
     }
+}
+
+/// Adds the steps for settings that other services must have before an instance of this one starts.
+pub(super) fn add_before_start(known: &Known<'_>, service: &DesiredService, sequence: &mut Sequence) {
+    let due = known.changes.iter().filter(|change| is_before_start(known, change, service));
+    sequence.one_by_one(due.filter_map(|change| service_draft(change, service)).collect::<Vec<StepDraft>>());
 }
 
 /// Adds the steps for settings that a service can take once all its instances are as declared.
@@ -111,6 +119,13 @@ fn keeping_draft(known: &Known<'_>, change: &Change, service: &DesiredService) -
 fn is_late(change: &Change, service: &DesiredService) -> bool {
     let Change::Setting { instance: None, setting, .. } = change else { return false };
     service.module.settled.iter().any(|rule| rule.at_start && rule.setting == *setting)
+}
+
+/// Whether the service is down, and needs the setting for its start.
+fn is_before_start(known: &Known<'_>, change: &Change, service: &DesiredService) -> bool {
+    let Change::Setting { instance: None, setting, .. } = change else { return false };
+    service.module.settled.iter().any(|rule| rule.before_start && rule.setting == *setting)
+        && !known.of_service(service).any(Facts::is_up)
 }
 
 /// Whether it gives a value to a setting of this service that needs the declared files on all instances.

@@ -170,6 +170,7 @@ mod tests {
             doc: String::new(),
             command: Vec::new(),
             repeats: None,
+            has_one_round: false,
             dry_run: Vec::new(),
             env: BTreeMap::new(),
             files: [].into(),

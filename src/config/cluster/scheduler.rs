@@ -1,11 +1,17 @@
 //! The role that runs scheduled jobs on their hosts.
 
 use super::brings::place;
+use super::compat::unevaluable;
+use super::merge::params_of;
+use super::ports::template_params;
 use super::role::Role;
+use super::schedules::{JobSchedule, ScheduleTimes};
 use crate::config::module::library::Library;
+use crate::config::module::{DefaultSchedule, Module};
 use crate::config::read::Cx;
 use crate::config::read::report::{duplicate, no_module};
 use crate::diag::{Sources, Span, Spanned};
+use crate::expr::Context;
 use crate::primitives::{ModuleName, Name};
 use indexmap::IndexMap;
 
@@ -23,8 +29,40 @@ fn once(role: &Role, cx: &Cx) {
     }
 }
 
+/// Gives the role the schedules that the jobs of its module bring, unless it has its own for them.
+fn add_default_schedules(role: &mut Role, module: &Module, cx: &Cx) {
+    for (name, job) in &module.jobs {
+        let Some(default) = &job.schedule else { continue };
+        let is_declared = role.schedules.iter().any(|schedule| schedule.job.value == *name);
+        if !is_declared && applies(default, role, module, cx) {
+            let (job, times) = (Spanned::new(name.clone(), role.span), ScheduleTimes::Every(default.every));
+            role.schedules.push(JobSchedule { job, times, start_within: default.every, span: role.span });
+        }
+    }
+}
+
+/// Whether a schedule is needed on some host of the role.
+fn applies(schedule: &DefaultSchedule, role: &Role, module: &Module, cx: &Cx) -> bool {
+    let Some(when) = &schedule.when else { return true };
+    let holds = |host| Context::new(&template_params(&params_of(role, host, module)).into()).eval_bool(&when.0);
+    let hosts = std::iter::once(None).chain(role.overrides.keys().map(Some));
+    match hosts.map(holds).collect::<Result<Vec<bool>, _>>() {
+        Ok(verdicts) => verdicts.contains(&true),
+        Err(error) => {
+            cx.report(unevaluable(when, &error, format!("for `{}`", role.id)));
+            false
+        }
+    }
+}
+
 /// Places the scheduler on the hosts of all roles that have a schedule.
 pub(super) fn add_scheduler(roles: &mut Vec<Role>, library: &mut Library<'_>, cx: &Cx, sources: &mut Sources) {
+    for role in roles.iter_mut().filter(|role| role.external.is_empty() && !library.broken.contains(&role.module.value))
+    {
+        if let Some(Some(module)) = library.read.get(&role.module.value) {
+            add_default_schedules(role, module, cx);
+        }
+    }
     let with_schedule = roles.iter().filter(|role| !role.schedules.is_empty());
     with_schedule.clone().for_each(|role| once(role, cx));
     let Some(first) = with_schedule.clone().flat_map(|role| &role.schedules).map(|schedule| schedule.span).next()

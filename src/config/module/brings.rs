@@ -40,7 +40,7 @@ fn module_list() -> Kind<Vec<ModuleName>, Scope> {
 }
 
 /// Roles are placed before there are instances, so the condition can't see those.
-fn over_params() -> Kind<Expr, Scope> {
+pub(super) fn over_params() -> Kind<Expr, Scope> {
     text().is("an expression").and_then(|text, _, scope: &Scope| {
         let names: Vec<String> = scope.params.keys().map(|name| snake(name.as_str())).collect();
         Some(scope.only_expr(text, &names.iter().map(String::as_str).collect::<Vec<_>>()))

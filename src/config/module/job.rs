@@ -1,5 +1,6 @@
 //! `job`: commands that `esapply run` or a schedule starts.
 
+use super::brings::over_params;
 use super::consequences::JobLimit;
 use super::escape::{Escape, escape};
 use super::files::FileContent;
@@ -39,6 +40,8 @@ node! {
         repeat: Option<JobRepeat> = child("repeat", JobRepeat::parts()).optional(),
         /// The command that shows the effect and changes nothing.
         dry_run: Vec<Template> = child("dry-run", command()).or_empty(),
+        /// When it starts by itself, unless the role has a `schedule` for it. It runs as `user` of `cluster`.
+        schedule: Option<DefaultSchedule> = child("schedule", DefaultSchedule::parts()).optional(),
         /// Variables of its environment; an empty one is left out.
         env: IndexMap<String, Template> = environment(),
         /// Data that it deletes. A schedule that will delete more is a point of no return.
@@ -56,7 +59,25 @@ node! {
         setting: Name = setting_value(),
         /// Whether it is used.
         when: Option<Expr> = prop("when", expr(&[])).optional("always"),
+        /// The setting is written only once, with the lines that were read as `value`. They are printed.
+        once: bool = flag("once"),
     }
+}
+
+node! {
+    /// The schedule that a job has without a line in `cluster.kdl`.
+    #[derive(Debug, Clone)]
+    pub struct DefaultSchedule in Scope {
+        /// The interval, in whole seconds; it begins at midnight UTC.
+        every: Duration = prop("every", interval()).needed(),
+        /// Over the parameters of the role. It should not hold where the role lacks the job.
+        when: Option<Expr> = prop("when", over_params()).optional("always"),
+    }
+}
+
+fn interval() -> Kind<Duration, Scope> {
+    let is_whole = |every: &Duration| every.as_secs() > 0 && every.subsec_nanos() == 0;
+    duration().restricted("a duration of whole seconds, 1 or more", "write, for example, every=\"10m\"", is_whole)
 }
 
 /// Checks that a job always has something to do.
@@ -67,7 +88,12 @@ fn complete(job: Job, node: &Node<'_>, _: &Scope) -> Option<Job> {
         let diag = Diag::at(Code::Missing, node.span(), "this job has no `command`").label("nothing to run");
         return node.cx.fail(diag.help("add command \"{{ software }}/bin/…\"; its first word is an absolute path"));
     }
-    Some(Job { attended: job.attended || job.repeat.is_some(), ..job })
+    let attended = job.attended || job.repeat.is_some();
+    if attended && job.schedule.is_some() {
+        let diag = Diag::at(Code::WrongType, node.span(), "a job with `attended` or `repeat` can't have a schedule");
+        return node.cx.fail(diag.label("a person must confirm each run").help("remove its `schedule`"));
+    }
+    Some(Job { attended, ..job })
 }
 
 /// All jobs of a module, by name.

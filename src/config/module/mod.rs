@@ -81,7 +81,7 @@ pub use import::{
     DerivedLines, DerivedText, EffectiveSetting, HostSettings, ImportCron, ImportList, ImportNeed, ImportSetting,
     ImportSign, ImportSpec, OwnSettings, YamlDialect,
 };
-pub use job::{Job, JobFile, JobRepeat};
+pub use job::{DefaultSchedule, Job, JobFile, JobRepeat};
 pub use keys::{KeyPrecedence, KeyRules, OverruledKey};
 pub use live::LiveSetting;
 pub use logs::LogFormat;

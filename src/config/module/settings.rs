@@ -58,6 +58,8 @@ node! {
         majority: bool = flag("majority"),
         /// A service that starts does not have the value yet: `value` is none, and it is set as soon as it runs.
         at_start: bool = flag("at-start"),
+        /// It is kept by a service that this one `uses`: `value` is none while no instance runs, and it is set before one starts.
+        before_start: bool = flag("before-start"),
         /// The rule that must be waived for the repair, because it can't be taken back.
         waiver: Option<SettingWaiver> = SettingWaiver::parts().together(),
     }

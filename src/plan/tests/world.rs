@@ -141,6 +141,7 @@ pub(crate) fn store() -> Module {
         repair: Repair::To(serde_json::Value::Null),
         majority: false,
         at_start: false,
+        before_start: false,
         waiver: None,
     }];
     store

@@ -101,6 +101,7 @@ fn with_rule() -> Module {
         repair: Repair::To(Value::Null),
         majority: false,
         at_start: false,
+        before_start: false,
         waiver: None,
     };
     Module { settled: vec![rule("allocation"), rule("allocation")], ..module() }

@@ -78,6 +78,7 @@ fn module(index: usize, spec: &ServiceSpec) -> Module {
         repair: Repair::To(serde_json::Value::Null),
         majority: false,
         at_start: false,
+        before_start: false,
         waiver: None,
     };
     let drain = || Drain {

@@ -22,14 +22,15 @@ impl Run<'_> {
         }
         let hosts = hosts.into_iter().collect();
         self.tell(EventKind::Began { run: self.options.run.clone(), steps, hosts }).await;
-        let (end, done) = self.do_all_steps().await;
+        let (end, done) = self.extending_silences(Box::pin(self.do_all_steps())).await;
         if matches!(end, RunEnd::Failed { .. } | RunEnd::Stale { .. }) && !self.cancel.is_forced() {
-            self.start_recreated().await;
+            self.extending_silences(Box::pin(self.start_recreated())).await;
         }
         let rolled_back = self.state().rolled_back.clone();
         let outcome = ApplyOutcome { end, done, steps, rolled_back };
         // An operator who interrupts twice does not want to wait.
         if !self.cancel.is_forced() {
+            self.end_all_silences(outcome.end == RunEnd::Done).await;
             self.close_journals(&outcome).await;
         }
         outcome

@@ -25,7 +25,7 @@ impl Run<'_> {
         let ended = tokio::select! {
             biased;
             () = self.tell_interruptions() => Err(Halt::Halted),
-            ended = maintain_hosts(&maintenance) => ended,
+            ended = self.extending_silences(Box::pin(maintain_hosts(&maintenance))) => ended,
         };
         let end = match ended {
             Ok(()) => RunEnd::Done,
@@ -35,6 +35,7 @@ impl Run<'_> {
         };
         let outcome = ApplyOutcome { end, done: maintenance.done_steps(), steps, rolled_back: Vec::new() };
         if !self.cancel.is_forced() {
+            self.end_all_silences(outcome.end == RunEnd::Done).await;
             self.close_journals(&outcome).await;
         }
         outcome

@@ -95,6 +95,8 @@ impl<'t, 'a> MaintenanceTurn<'t, 'a> {
         for host in working.hosts.iter().filter(|host| host.stage() == MaintenanceStage::Waiting) {
             host.reach(MaintenanceStage::Begun).await?;
         }
+        // Before the first stop, which may be that of the service that sends the alerts.
+        join_all(working.silenced(work.reboot).into_iter().map(|subject| self.maintenance.run.silence(subject))).await;
         let mut has_stopped_others = false;
         for of_service in by_service(&working.rolls()).rev() {
             let service = of_service.first().map(|roll| &roll.instance.service);
@@ -153,6 +155,7 @@ impl<'t, 'a> MaintenanceTurn<'t, 'a> {
     async fn await_health(&self, soaks: bool) -> Result<(), Halt> {
         let rolls = self.rolls();
         self.do_actions(&rolls, |action| matches!(action, Action::AwaitHealthy { .. })).await?;
+        join_all(self.silenced(true).iter().map(|subject| self.maintenance.run.end_silence(subject, true))).await;
         if !soaks {
             return Ok(());
         }
@@ -230,6 +233,12 @@ impl<'t, 'a> MaintenanceTurn<'t, 'a> {
             Ok(())
         };
         join_all(rolls.iter().map(|roll| do_some(roll))).await.into_iter().collect()
+    }
+
+    /// The instances of the turn, and its hosts if they boot.
+    fn silenced(&self, with_hosts: bool) -> Vec<EventSubject> {
+        let hosts = self.hosts.iter().filter(|_| with_hosts).map(|host| host.subject());
+        self.rolls().into_iter().map(InstanceRoll::subject).chain(hosts).collect()
     }
 
     fn only(&self, is_wanted: impl Fn(&MaintainedHost<'_>) -> bool) -> Self {

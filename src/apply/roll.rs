@@ -1,6 +1,7 @@
 //! The actions on one instance, as one unit: all are done, or the instance is rolled back, or the report says how it
 //! was left.
 
+use super::commits::commits;
 use super::events::EventKind;
 use super::failure_report::{FailureReport, NOTHING_ELSE};
 use super::gate::Wait;
@@ -48,10 +49,12 @@ impl Run<'_> {
     /// Changes one instance, alone or in a wave.
     pub(super) async fn roll_in(&self, step: &Step, roll: &Roll, wave: Option<&WaveMembers>) -> Result<(), Halt> {
         let result = self.roll_instance(step, roll, wave).await;
-        let mut state = self.state();
-        state.disturbed.remove(&roll.instance);
-        state.stopping.remove(&roll.instance);
-        drop(state);
+        {
+            let mut state = self.state();
+            state.disturbed.remove(&roll.instance);
+            state.stopping.remove(&roll.instance);
+        }
+        self.end_silence_after(roll, result.is_ok()).await;
         result
     }
 
@@ -173,6 +176,7 @@ impl InstanceRoll<'_> {
             Action::AfterReady => self.hooks(HookTime::AfterReady).await,
             Action::AwaitHealthy { within } => {
                 self.await_healthy(*within).await?;
+                run.end_silence(&self.subject(), true).await;
                 let has_started = self.has(|action| matches!(action, Action::Start { .. }));
                 if has_started { self.hooks(HookTime::AfterHealthy).await } else { Ok(()) }
             }
@@ -282,6 +286,7 @@ impl InstanceRoll<'_> {
     }
 
     async fn stop(&self, op: &Op) -> Result<(), StepError> {
+        self.run.silence(self.subject()).await;
         self.run.operate(op).await?;
         self.run.stopped(self.step, self.roll);
         Ok(())
@@ -366,33 +371,5 @@ impl InstanceRoll<'_> {
     /// Whether the roll ends at a previous generation on purpose (`esapply rollback`).
     pub(crate) fn goes_back(&self) -> bool {
         self.has(|action| matches!(action, Action::Hold { what: HoldKind::RolledBack, .. }))
-    }
-}
-
-/// Whether the roll has to go on to its end once this action has begun, also when the run ends.
-const fn commits(action: &Action) -> bool {
-    match action {
-        Action::Stop { .. }
-        | Action::StopUnsupervised { .. }
-        | Action::Switch { .. }
-        | Action::Withdraw
-        | Action::Hold { .. }
-        | Action::Release
-        | Action::Start { .. }
-        | Action::InstallTls { .. }
-        | Action::ReloadTls { .. }
-        | Action::Reload => true,
-        Action::IfLeads
-        | Action::MaskUnit { .. }
-        | Action::Drain { .. }
-        | Action::PutBack
-        | Action::CheckSafe
-        | Action::BeforeStop
-        | Action::AwaitOthers { .. }
-        | Action::AwaitReady { .. }
-        | Action::AwaitCertificate { .. }
-        | Action::AfterReady
-        | Action::AwaitHealthy { .. }
-        | Action::Soak { .. } => false,
     }
 }

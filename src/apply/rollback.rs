@@ -186,6 +186,7 @@ impl InstanceRoll<'_> {
             }
         }
         let (instance, within) = (Arc::clone(&self.instance), self.instance.process.stop_within);
+        self.run.silence(self.subject()).await;
         let stop = Op::Stop { host: Arc::clone(host), instance, within };
         self.back_action(ActionKind::RollBackStop, self.run.operate(&stop)).await
     }

@@ -2,6 +2,7 @@
 
 use super::events::{Event, EventKind};
 use super::mutation::Mutation;
+use super::open_silences::OpenSilences;
 use super::recent_answers::RecentAnswers;
 use super::shared_checks::SharedChecks;
 use super::step_error::{Cause, StepError};
@@ -96,6 +97,8 @@ pub(crate) struct RunState {
     pub(crate) rolled_back: Vec<InstanceId>,
     /// The last reading of each progress.
     pub(crate) readings: BTreeMap<AwaitedWork, LastReading>,
+    /// The silences of alerts that have not ended.
+    pub(crate) silences: OpenSilences,
     /// Hosts whose journals were deleted with everything else, or that have not returned from a reboot.
     pub(crate) without_journal: BTreeSet<HostName>,
 }

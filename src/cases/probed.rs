@@ -4,6 +4,7 @@ use super::coverage::{Coverage, Decided, gate_of, stop_rules};
 use super::text::{Unmet, compare, compare_verdict, has};
 use crate::desired::{Instance, Platform};
 use crate::host::{AwaitedWork, Question, Services as _};
+use crate::inventory::ValueReading;
 use crate::model::{CaseGate, ExpectedText, ExpectedVerdict, InstanceId, Name, WaitKind};
 use crate::plan::GateKind;
 use crate::probe::{GivenAnswers, ProbeRecord, Prober};
@@ -114,7 +115,11 @@ impl CaseProbes<'_> {
     }
 
     pub(super) async fn status(&self, expected: &ExpectedText) -> Unmet {
-        let lines = self.prober.status(&self.instance.service).await;
+        let mut lines = self.prober.status(&self.instance.service).await;
+        for ValueReading { name, value, text } in self.prober.status_values(&self.instance.service).await {
+            lines.push(text);
+            lines.extend(value.map(|value| format!("{name} = {value}")));
+        }
         self.record()?;
         compare("the status", &lines.join("\n"), None, expected)
     }

@@ -11,6 +11,7 @@ use super::load;
 use super::observe::ObservedPlatform;
 use super::past_durations;
 use super::planning;
+use super::readings;
 use super::terminal::Terminal;
 use crate::artifact;
 use crate::config;
@@ -42,7 +43,12 @@ pub(crate) async fn status(
     let mut status = render::status(&platform, &inventory);
     let mut losses = zone_losses(&platform, &inventory);
     if let Some(connections) = &connections {
-        status = status.with_jobs(render::jobs(&platform, &jobs::read(&platform, connections).await));
+        let (reports, values, disks) = tokio::join!(
+            jobs::read(&platform, connections),
+            readings::values(&inventory, connections),
+            readings::disks(&platform, &inventory, connections),
+        );
+        status = status.with_jobs(render::jobs(&platform, &reports)).with_values(values).with_disks(disks);
         probe::judge_zone_losses(&platform, &mut losses, &*connections.services()).await;
     }
     let status = status.with_zones(&platform, &losses);

@@ -50,6 +50,7 @@ mod pinned_modules;
 mod plan;
 mod planning;
 mod private_files;
+mod readings;
 mod recover;
 mod run_view;
 mod saved;

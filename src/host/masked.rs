@@ -3,14 +3,15 @@
 
 use super::{
     AwaitedWork, Claim, CommandProgress, HookTime, Host, HostError, JobEnd, LockGuard, LogBatch, LogQuery, LogReader,
-    ObservationRequest, Op, ProcessState, ProcessWatch, Question, Services, SigningRequests, ToolStreams,
-    WantedJournals, WorkLeft,
+    ObservationRequest, Op, ProcessState, ProcessWatch, Question, Services, SigningRequests, SilenceRequest,
+    ToolStreams, WantedJournals, WorkLeft,
 };
 use crate::desired::{DesiredHost, DesiredJob, DesiredTool, Instance};
 use crate::history::JournalText;
-use crate::inventory::{FoundProcess, HostObservation, Verdict};
+use crate::inventory::{DiskUse, FoundProcess, HostObservation, ValueReading, Verdict};
 use crate::model::{Digest, InstanceId, Name, RoleId, Secret, ServiceName};
 use async_trait::async_trait;
+use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -65,6 +66,17 @@ impl Masker {
     fn masked(&self, mut text: String) -> String {
         self.mask(&mut text);
         text
+    }
+
+    fn masked_json(&self, value: Value) -> Value {
+        match value {
+            Value::String(text) => self.masked(text).into(),
+            Value::Array(items) => items.into_iter().map(|item| self.masked_json(item)).collect(),
+            Value::Object(fields) => Value::Object(
+                fields.into_iter().map(|(key, field)| (self.masked(key), self.masked_json(field))).collect(),
+            ),
+            other => other,
+        }
     }
 
     fn error(&self, error: HostError) -> HostError {
@@ -163,6 +175,10 @@ impl Host for MaskedHost {
         Ok(JobEnd { printed: self.masker.masked(end.printed), ..end })
     }
 
+    async fn disk_use(&self, folders: &[&str]) -> Result<Vec<Option<DiskUse>>, HostError> {
+        self.host.disk_use(folders).await.map_err(|error| self.masker.error(error))
+    }
+
     async fn command_progress(&self, prefix: &str, from: u64) -> Result<CommandProgress, HostError> {
         let progress = self.host.command_progress(prefix, from).await.map_err(|error| self.masker.error(error))?;
         Ok(CommandProgress { printed: self.masker.masked(progress.printed), ..progress })
@@ -238,29 +254,19 @@ impl Services for MaskedServices {
         self.services.switched(instance, to);
     }
 
-    async fn read_setting(&self, service: &ServiceName, setting: &Name) -> Result<serde_json::Value, String> {
+    async fn read_setting(&self, service: &ServiceName, setting: &Name) -> Result<Value, String> {
         self.services.read_setting(service, setting).await.map_err(|why| self.masker.masked(why))
     }
 
-    async fn write_setting(
-        &self,
-        service: &ServiceName,
-        setting: &Name,
-        value: &serde_json::Value,
-    ) -> Result<(), String> {
+    async fn write_setting(&self, service: &ServiceName, setting: &Name, value: &Value) -> Result<(), String> {
         self.services.write_setting(service, setting, value).await.map_err(|why| self.masker.masked(why))
     }
 
-    async fn read_own_setting(&self, instance: &InstanceId, setting: &Name) -> Result<serde_json::Value, String> {
+    async fn read_own_setting(&self, instance: &InstanceId, setting: &Name) -> Result<Value, String> {
         self.services.read_own_setting(instance, setting).await.map_err(|why| self.masker.masked(why))
     }
 
-    async fn write_own_setting(
-        &self,
-        instance: &InstanceId,
-        setting: &Name,
-        value: &serde_json::Value,
-    ) -> Result<(), String> {
+    async fn write_own_setting(&self, instance: &InstanceId, setting: &Name, value: &Value) -> Result<(), String> {
         self.services.write_own_setting(instance, setting, value).await.map_err(|why| self.masker.masked(why))
     }
 
@@ -268,11 +274,11 @@ impl Services for MaskedServices {
         self.services.call(instance, when, index).await.map_err(|why| self.masker.masked(why))
     }
 
-    async fn remaining_data(&self, instance: &InstanceId) -> Result<Vec<serde_json::Value>, String> {
+    async fn remaining_data(&self, instance: &InstanceId) -> Result<Vec<Value>, String> {
         self.services.remaining_data(instance).await.map_err(|why| self.masker.masked(why))
     }
 
-    async fn why_data_remains(&self, instance: &InstanceId, left: &[serde_json::Value]) -> Option<String> {
+    async fn why_data_remains(&self, instance: &InstanceId, left: &[Value]) -> Option<String> {
         self.services.why_data_remains(instance, left).await.map(|why| self.masker.masked(why))
     }
 
@@ -288,5 +294,17 @@ impl Services for MaskedServices {
     async fn status(&self, service: &ServiceName) -> Vec<String> {
         let lines = self.services.status(service).await;
         lines.into_iter().map(|line| self.masker.masked(line)).collect()
+    }
+
+    async fn status_values(&self, service: &ServiceName) -> Vec<ValueReading> {
+        let masked = |ValueReading { name, value, text }| {
+            let value = value.map(|value| self.masker.masked_json(value)).map_err(|why| self.masker.masked(why));
+            ValueReading { name, value, text: self.masker.masked(text) }
+        };
+        self.services.status_values(service).await.into_iter().map(masked).collect()
+    }
+
+    async fn silence(&self, request: &SilenceRequest) -> Result<Option<String>, String> {
+        self.services.silence(request).await.map_err(|why| self.masker.masked(why))
     }
 }

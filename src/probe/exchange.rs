@@ -91,7 +91,8 @@ impl Exchange<'_> {
             }
             ProbeRequest::Tcp { line, .. } => tcp::exchange(stream, line.as_deref(), parse, deadline).await,
             ProbeRequest::Kafka { port, extras } => {
-                let peers = kafka::BrokerPeers { platform, dial, probed: target.instance, port: *port };
+                let peers =
+                    kafka::BrokerPeers { platform, dial, probed: target.instance, host: target.host, port: *port };
                 let stream = Box::new(CountedStream { stream, traffic: Arc::clone(traffic) });
                 kafka::exchange(stream, way, extras, &peers).await
             }

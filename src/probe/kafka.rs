@@ -13,6 +13,8 @@ mod configs;
 mod credentials;
 mod folders;
 mod given;
+mod group_requests;
+mod groups;
 mod lag;
 mod leftovers;
 mod limits;
@@ -32,6 +34,7 @@ mod topics;
 pub(super) use acls::DeclaredAcls;
 pub(super) use configs::{BrokerConfigs, ConfigChanges};
 pub(super) use given::given_body;
+pub(super) use groups::WantedGroups;
 pub(super) use peers::BrokerPeers;
 pub(super) use stricter::DeclaredLimits;
 pub(super) use tasks::BrokerTask;
@@ -158,8 +161,17 @@ pub(super) async fn exchange(
 
 /// Sends one request and reads its answer.
 async fn send_request(stream: &mut dyn Stream, request: &[u8]) -> Result<Vec<u8>, ProbeError> {
-    stream.write_all(request).await.map_err(ProbeError::lost)?;
-    stream.flush().await.map_err(ProbeError::lost)?;
+    write_requests(stream, request).await?;
+    read_answer(stream).await
+}
+
+/// A broker answers the requests of a connection in their order.
+async fn write_requests(stream: &mut dyn Stream, requests: &[u8]) -> Result<(), ProbeError> {
+    stream.write_all(requests).await.map_err(ProbeError::lost)?;
+    stream.flush().await.map_err(ProbeError::lost)
+}
+
+async fn read_answer(stream: &mut dyn Stream) -> Result<Vec<u8>, ProbeError> {
     let mut length = [0; 4];
     stream.read_exact(&mut length).await.map_err(ProbeError::lost)?;
     let length = usize::try_from(i32::from_be_bytes(length)).map_err(|_| garbage("a negative length"))?;

@@ -7,7 +7,7 @@ use super::readers::AnswerReaders;
 use super::target::ProbedInstance;
 use crate::expr::Context;
 use crate::inventory::printable;
-use crate::model::{Hidden, HttpMethod, Probe, ProbeKind, Template};
+use crate::model::{Hidden, HttpMethod, MetadataProbe, Probe, ProbeKind, Template};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use std::fmt;
@@ -84,6 +84,7 @@ impl ProbeRequest {
                 let task = moves.or(leftovers).or(accounts).or(wanted.elect.then_some(kafka::BrokerTask::Elect));
                 let task = task.or(wanted.folders.then_some(kafka::BrokerTask::Folders));
                 let task = task.or(wanted.lag.then_some(kafka::BrokerTask::Lag));
+                let task = task.or(groups(wanted, render)?.map(kafka::BrokerTask::Groups));
                 let (apis, spare, quorum, change) = (wanted.apis, wanted.spare, wanted.quorum, wanted.change);
                 let partitions = spare || readers.may_read("partitions");
                 Self::Kafka {
@@ -167,6 +168,7 @@ impl fmt::Display for ProbeRequest {
                 kafka::BrokerTask::Leftovers(_) => write!(f, "throttles and registrations on port {port}"),
                 kafka::BrokerTask::Folders => write!(f, "log folders on port {port}"),
                 kafka::BrokerTask::Lag => write!(f, "copies that are not in sync on port {port}"),
+                kafka::BrokerTask::Groups(_) => write!(f, "consumer groups on port {port}"),
                 kafka::BrokerTask::Elect => write!(f, "an election of leaders on port {port}"),
             },
             Self::Kafka { port, extras } => match (&extras.broker, &extras.topics) {
@@ -214,6 +216,16 @@ fn declared<T: DeserializeOwned>(
     let Some(template) = template else { return Ok(None) };
     let read = serde_json::from_str(&render(template)?);
     read.map_err(|error| ProbeError::Request(format!("`{}`: {error}", template.0.value)))
+}
+
+/// The consumer groups that a probe reads.
+fn groups(
+    wanted: &MetadataProbe,
+    render: impl Fn(&Template) -> Result<String, ProbeError>,
+) -> Result<Option<kafka::WantedGroups>, ProbeError> {
+    let Some(name) = &wanted.group else { return Ok(wanted.groups.then_some(kafka::WantedGroups::All)) };
+    let topic = wanted.of_topic.as_ref().map(&render).transpose()?;
+    Ok(Some(kafka::WantedGroups::One { name: render(name)?, topic }))
 }
 
 /// The instance's port for a probe.

@@ -9,8 +9,8 @@ use super::scope::ProbeScope;
 use super::source::ProbeSource;
 use super::values::{ERROR, ask, ask_for_rule, holds_or_error, own_setting, question, read, status_line, write};
 use crate::desired::{DesiredService, Instance, Platform};
-use crate::host::{AwaitedWork, HookTime, Question, Services, WorkLeft};
-use crate::inventory::{Verdict, printable};
+use crate::host::{AwaitedWork, HookTime, Question, Services, SilenceRequest, WorkLeft};
+use crate::inventory::{ValueReading, Verdict, printable};
 use crate::model::{
     Digest, FaultRule, Gate, Hook, InstanceId, KnownFault, Name, SafetyRule, ServiceGate, ServiceName, ServiceSetting,
     StatusLine, Version,
@@ -368,6 +368,14 @@ impl Services for Prober {
         let is_shown = |line: &&StatusLine| scope.members.is_empty() || scope.has_member_for(&line.probe);
         let lines = service.module.status.iter().filter(is_shown).map(|line| status_line(&scope, line));
         futures::future::join_all(lines).await.into_iter().filter(|line| !line.is_empty()).collect()
+    }
+
+    async fn status_values(&self, service: &ServiceName) -> Vec<ValueReading> {
+        self.read_status_values(service).await
+    }
+
+    async fn silence(&self, request: &SilenceRequest) -> Result<Option<String>, String> {
+        self.send_silence(request).await
     }
 }
 

@@ -9,7 +9,7 @@ use crate::host::{
     Claim, CommandProgress, FailureKind, Host, HostError, JobEnd, LockGuard, LogQuery, LogReader, ObservationRequest,
     Op, ProcessState, ProcessWatch, SigningRequests, ToolStreams, WantedJournals,
 };
-use crate::inventory::{ANSWER_LIMIT, FoundProcess, HostObservation, parse, parse_seek, printable, request};
+use crate::inventory::{ANSWER_LIMIT, DiskUse, FoundProcess, HostObservation, parse, parse_seek, printable, request};
 use crate::model::{HostName, RoleId, sh_quote};
 use crate::supervisor::{DialSocket, SocketStream, SupervisorError};
 use async_trait::async_trait;
@@ -274,6 +274,10 @@ impl<T: Transport> Host for RemoteHost<T> {
 
     async fn job_report(&self, prefix: &str, role: &RoleId) -> Result<String, HostError> {
         self.read_job_report(prefix, role).await
+    }
+
+    async fn disk_use(&self, folders: &[&str]) -> Result<Vec<Option<DiskUse>>, HostError> {
+        self.read_disk_use(folders).await
     }
 
     async fn job(&self, host: &DesiredHost, job: &DesiredJob, dry_run: bool) -> Result<JobEnd, HostError> {

@@ -5,6 +5,7 @@ mod calls;
 mod courier;
 mod description;
 mod destroy;
+mod disk_use;
 mod generation;
 mod jobs;
 mod journals;

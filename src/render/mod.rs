@@ -11,6 +11,7 @@ mod changes;
 mod compare;
 mod deletions;
 mod destroy_steps;
+mod disks;
 mod duration;
 mod explain;
 mod faults;
@@ -51,6 +52,7 @@ mod zones;
 
 pub use certificates::{CertificateState, CertificateStatus};
 pub use compare::{Changed, Comparison, FileDifference, HostDifference, ValueChange, compare};
+pub use disks::DiskStatus;
 pub use duration::{takes, takes_text};
 pub use explain::explain;
 pub use faults::FaultStatus;

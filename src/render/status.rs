@@ -2,23 +2,29 @@
 
 use super::certificates::{self, CertificateStatus};
 use super::change_line::override_line;
+use super::disks::{DiskStatus, DisksText};
 use super::faults::{FaultStatus, fault_statuses};
 use super::jobs::{JobList, JobStatus};
+use super::json;
 use super::style::{Style, Tone};
 use super::words;
 use super::zones::{ZoneStatus, zones};
 use crate::desired::{DesiredService, IncompleteSoftware, Instance, Platform};
 use crate::diff::{self, Override};
 use crate::inventory::{
-    HoldKind, InstanceObservation, Inventory, Observation, ProcessObservation, ZoneLoss, printable,
+    HoldKind, InstanceObservation, Inventory, Observation, ProcessObservation, ValueReading, ZoneLoss, printable,
 };
-use crate::model::{InstanceId, ZoneName};
+use crate::model::{InstanceId, Name, ServiceName, ZoneName};
 use serde::Serialize;
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::time::Duration;
 
 /// Longest text of a host or service, in characters.
 const LONGEST: usize = 200;
+
+/// Most lines of one value.
+const MOST_LINES: usize = 50;
 
 /// The state of the platform.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -54,6 +60,15 @@ pub struct ServiceStatus {
     pub verdict: String,
     /// The lines of its module's `status`.
     pub lines: Vec<String>,
+    /// The named values of its module's `status`.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub values: BTreeMap<Name, serde_json::Value>,
+    /// Those that could not be read, each with the reason. They do not count for its health.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub unread: BTreeMap<Name, String>,
+    /// The values for people.
+    #[serde(skip)]
+    value_lines: Vec<String>,
     /// The faults that its module has found, or could not read.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub faults: Vec<FaultStatus>,
@@ -90,6 +105,9 @@ pub struct InstanceStatus {
     pub zone: Option<ZoneName>,
     /// Why it does not serve, or is held.
     pub note: String,
+    /// Its folders and their disks. They do not count for its health.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub disks: Vec<DiskStatus>,
 }
 
 /// The state of all declared instances.
@@ -132,6 +150,9 @@ fn service_status(platform: &Platform, service: &DesiredService, inventory: &Inv
         healthy,
         verdict,
         lines,
+        values: BTreeMap::new(),
+        unread: BTreeMap::new(),
+        value_lines: Vec::new(),
         faults,
         overridden,
         certificates,
@@ -151,6 +172,7 @@ fn instance_status(platform: &Platform, declared: &Instance, inventory: &Invento
         address: address(platform, declared),
         zone: platform.hosts.get(&id.host).and_then(|host| host.zone.clone()),
         note: String::new(),
+        disks: Vec::new(),
     };
     let host = match inventory.hosts.get(&id.host) {
         Some(Observation::Seen(host)) => host,
@@ -226,6 +248,30 @@ impl Status {
         self
     }
 
+    /// Adds the named values of services.
+    pub fn with_values(mut self, values: BTreeMap<ServiceName, Vec<ValueReading>>) -> Self {
+        for (name, readings) in values {
+            let Some(service) = self.services.iter_mut().find(|one| one.service == name.as_str()) else { continue };
+            for ValueReading { name, value, text } in readings {
+                let lines = text.lines().map(str::trim).filter(|line| !line.is_empty()).take(MOST_LINES);
+                service.value_lines.extend(lines.map(|line| printable(line, LONGEST)));
+                match value {
+                    Ok(value) => _ = service.values.insert(name, value),
+                    Err(why) => _ = service.unread.insert(name, why),
+                }
+            }
+        }
+        self
+    }
+
+    /// Adds the disks of instances.
+    pub fn with_disks(mut self, mut disks: BTreeMap<InstanceId, Vec<DiskStatus>>) -> Self {
+        for instance in self.services.iter_mut().flat_map(|service| &mut service.instances) {
+            instance.disks = disks.remove(&instance.instance).unwrap_or_default();
+        }
+        self
+    }
+
     /// Adds the zones.
     pub fn with_zones(self, platform: &Platform, losses: &[ZoneLoss]) -> Self {
         Self { zones: zones(platform, losses), ..self }
@@ -233,9 +279,7 @@ impl Status {
 
     /// The state as indented JSON with a final line end.
     pub fn json(&self) -> String {
-        let mut text = serde_json::to_string_pretty(self).unwrap_or_default();
-        text.push('\n');
-        text
+        json::printable(&serde_json::to_string_pretty(self).unwrap_or_default()) + "\n"
     }
 
     /// The state for people: a table for each service, under its verdict.
@@ -252,7 +296,7 @@ impl Status {
             let tone = if service.healthy { Tone::Added } else { Tone::Bad };
             let (name, verdict) = (style.paint(Tone::Strong, &service.service), style.paint(tone, &service.verdict));
             _ = writeln!(text, "{name}: {verdict}");
-            for line in &service.lines {
+            for line in service.lines.iter().chain(&service.value_lines) {
                 _ = writeln!(text, "  {line}");
             }
             text.extend(service.faults.iter().map(|fault| fault.text(style)));
@@ -321,9 +365,10 @@ fn row(status: &InstanceStatus, widths: &ColumnWidths, style: Style) -> String {
     let (version, generation) = (status.version.as_deref().unwrap_or("-"), status.generation.as_deref().unwrap_or("-"));
     let (id, name_width) = (status.instance.to_string(), widths.name);
     let (address, address_width) = (status.address.as_deref().unwrap_or("-"), widths.address);
+    let DisksText { cell, lines } = DisksText::of(&status.disks, style);
     let line = format!(
-        "  {id:<name_width$}  {state}  {address:<address_width$}  {version:<9}  {generation:<12}  {uptime:<6}  {}",
+        "  {id:<name_width$}  {state}  {address:<address_width$}  {version:<9}  {generation:<12}  {uptime:<6}  {cell}{}",
         status.note
     );
-    format!("{}\n", line.trim_end())
+    format!("{}\n{lines}", line.trim_end())
 }

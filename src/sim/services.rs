@@ -4,7 +4,7 @@ use super::SimCluster;
 use super::faults::FaultTime;
 use super::placement::{PLACEMENT_RULE, keeps_enough_copies};
 use super::trace::Effect;
-use crate::host::{AwaitedWork, HookTime, Question, Services, WorkLeft};
+use crate::host::{AwaitedWork, HookTime, Question, Services, SilenceRequest, WorkLeft};
 use crate::inventory::Verdict;
 use crate::model::{InstanceId, Name, ServiceName};
 use async_trait::async_trait;
@@ -121,6 +121,16 @@ impl Services for SimServices {
             self.cluster.die().await;
         }
         Ok(())
+    }
+
+    async fn silence(&self, request: &SilenceRequest) -> Result<Option<String>, String> {
+        self.cluster.operation_begins().await;
+        self.answers(&request.service)?;
+        let SilenceRequest { instance, host, id, lasts, .. } = request.clone();
+        let mut world = self.cluster.world();
+        let id = id.unwrap_or_else(|| world.pid().to_string());
+        world.note(Effect::Silence { instance, host, id: id.clone(), lasts });
+        Ok(lasts.map(|_| id))
     }
 
     async fn remaining_data(&self, instance: &InstanceId) -> Result<Vec<Value>, String> {

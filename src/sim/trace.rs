@@ -41,6 +41,8 @@ pub enum Effect {
     Setting { service: ServiceName, setting: Name, value: Value, recorded: bool },
     /// A hook's request.
     Call { instance: InstanceId },
+    /// A silence of an instance, or else of a host, was made or extended; without `lasts` it was ended.
+    Silence { instance: Option<InstanceId>, host: HostName, id: String, lasts: Option<Duration> },
     /// Paths that were written.
     Wrote { host: HostName, paths: Vec<String> },
     /// Paths that were removed.
@@ -90,7 +92,7 @@ impl Effect {
             | Self::Reboot { host }
             | Self::Locked { host }
             | Self::Recorded { host, .. } => Some(host),
-            Self::Setting { .. } | Self::Call { .. } => None,
+            Self::Setting { .. } | Self::Call { .. } | Self::Silence { .. } => None,
         }
     }
 }

@@ -92,6 +92,7 @@ mod schemas;
 mod search_clients;
 mod secret_files;
 mod secure_init;
+mod silences;
 mod slow;
 mod software;
 mod ssh_host;

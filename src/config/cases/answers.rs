@@ -121,6 +121,29 @@ pub struct GivenMetadata {
     pub folders: Vec<GivenFolder>,
     /// The accounts of SCRAM.
     pub accounts: Vec<GivenAccount>,
+    /// The consumer groups.
+    pub groups: Vec<GivenGroup>,
+}
+
+node! {
+    /// A consumer group.
+    #[derive(Debug, Clone)]
+    pub struct GivenGroup in CaseScope {
+        /// Its name.
+        name: String = arg("NAME", text()).called("a name").needed(),
+        /// The number of its members.
+        members: i64 = prop("members", of()).or("0"),
+        /// The offset that it has committed for a partition.
+        committed: Vec<(String, i64, i64)> = child("committed", parts! {
+            /// The partition's topic.
+            topic = arg("TOPIC", text()).called("a topic").needed(),
+            /// Its number.
+            number = arg("NUMBER", of()).called("the partition's number").needed(),
+            /// The offset.
+            offset = arg("OFFSET", of()).called("an offset").needed(),
+            => (topic, number, offset)
+        }).many(),
+    }
 }
 
 node! {
@@ -165,6 +188,8 @@ fn metadata() -> Part<GivenMetadata, CaseScope> {
         folders = child("folder", GivenFolder::parts()).many(),
         /// An account of SCRAM.
         accounts = child("account", GivenAccount::parts()).many(),
+        /// A consumer group.
+        groups = child("group", GivenGroup::parts()).many(),
         /// The quorum of controllers.
         quorum = child("quorum", quorum()).optional(),
         /// The requests that the broker understands.
@@ -181,7 +206,7 @@ fn metadata() -> Part<GivenMetadata, CaseScope> {
         differences = values_of("differences", arg("TEXT", text()).about("One difference.")),
         => {
             let controller = or_first(controller, &brokers);
-            GivenMetadata { brokers, controller, partitions, quorum, apis, configs, dynamic, dynamic_default, topics, differences, lasting, folders, accounts }
+            GivenMetadata { brokers, controller, partitions, quorum, apis, configs, dynamic, dynamic_default, topics, differences, lasting, folders, accounts, groups }
         }
     }
 }
@@ -219,6 +244,10 @@ pub struct GivenPartition {
     pub bytes: i64,
     /// The messages that each copy lacks that is not in sync.
     pub behind: i64,
+    /// The offset of its first message.
+    pub start: i64,
+    /// The offset after its last message.
+    pub end: i64,
 }
 
 fn partition() -> Part<GivenPartition, CaseScope> {
@@ -243,9 +272,13 @@ fn partition() -> Part<GivenPartition, CaseScope> {
         bytes = prop("bytes", of()).or("0"),
         /// The messages that each copy lacks that is not in sync.
         behind = prop("behind", of()).or("0"),
+        /// The offset of its first message.
+        start = prop("start", of()).or("0"),
+        /// The offset after its last message.
+        end = prop("end", of()).or("0"),
         => {
             let in_sync = in_sync.unwrap_or_else(|| replicas.clone());
-            GivenPartition { topic, number, leader: or_first(leader, &in_sync), replicas, in_sync, moves_to, min_in_sync, messages, bytes, behind }
+            GivenPartition { topic, number, leader: or_first(leader, &in_sync), replicas, in_sync, moves_to, min_in_sync, messages, bytes, behind, start, end }
         }
     }
 }

@@ -185,7 +185,7 @@ pub(super) fn expectations() -> Part<Vec<Expectation>, CaseScope> {
         child("drift", Expectation::parts(needed_text().map(Expected::Drift), later())).about(
             "The plan after the settings were read from the answers, followed by the requests that write settings.",
         ),
-        of_instance("status", needed_text().map(Expected::Status)).about("The service's lines in `esplan status`."),
+        of_instance("status", needed_text().map(Expected::Status)).about("The service's lines in `esplan status`, and `NAME = JSON` of each value."),
         of_instance("gate", gate).about("The verdict of a gate."),
         of_instance("rule", rule)
             .about("The verdict of a rule of `safe-to-stop`, `drain` or a phase, of a step of `upgrade`, or of a named `refuse` or `warn`."),

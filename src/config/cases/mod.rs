@@ -6,6 +6,8 @@ mod expectations;
 pub(super) mod reading;
 mod scope;
 
-pub use answers::{AnswerContent, CaseAnswer, GivenAccount, GivenFolder, GivenMetadata, GivenPartition, GivenQuorum};
+pub use answers::{
+    AnswerContent, CaseAnswer, GivenAccount, GivenFolder, GivenGroup, GivenMetadata, GivenPartition, GivenQuorum,
+};
 pub use case::{KnownFault, ModuleCase};
 pub use expectations::{CaseGate, Expectation, Expected, ExpectedText, ExpectedVerdict};

@@ -38,6 +38,8 @@ use super::rolling::{Rolling, Strategy, strategy};
 use super::rules::{SafetyRule, stop_rules};
 use super::scope::Scope;
 use super::settings::{ServiceSetting, Settled, service_settings};
+use super::silences::{SilenceRule, silence_rules};
+use super::status::{StatusValue, status_values};
 use super::texts::{Expr, Template};
 use super::tls::TlsSection;
 use super::tool::{Tool, tools};
@@ -187,6 +189,8 @@ node! {
         "status" {
             /// A line.
             status: Vec<StatusLine> = child("line", StatusLine::parts()).many(),
+            /// A named value, for people and in JSON.
+            status_values: Vec<StatusValue> = status_values(),
             /// What mends data that would not survive the loss of a zone, by the rules of `safe-to-stop`.
             zone_help: Option<Template> = child("zone-help", parts! {
                 /// The advice, with its command.
@@ -194,6 +198,8 @@ node! {
                 => help
             }).optional(),
         }
+        /// For a service that sends alerts: how a run silences those that it causes.
+        silences: Vec<SilenceRule> = silence_rules(),
         /// The service never has more than one running instance.
         "singleton" {
             /// What would happen with two.

@@ -104,6 +104,9 @@ pub(super) const DECLARATION: &[&str] = &["config", "configs", "locked_source", 
 /// In `client`, where it hides a parameter of that name.
 pub(super) const CLIENT: &[&str] = &["client"];
 
+/// In `silence`, where it hides a parameter of that name.
+pub(super) const SILENCE: &[&str] = &["silence"];
+
 /// In `first-start`.
 pub(super) const CONFIG: &[&str] = &["config"];
 

@@ -59,6 +59,7 @@ impl Use {
     pub(crate) const GATE: Self = Self { sent: &[], judged: names::ANSWER };
     pub(super) const CONSEQUENCE: Self = Self { sent: &["written"], judged: names::ANSWER };
     pub(super) const REASON: Self = Self { sent: &["row", "value"], judged: names::ANSWER };
+    pub(super) const SILENCE: Self = Self { sent: names::SILENCE, judged: names::ANSWER };
     pub(super) const STUCK: Self = Self { sent: names::LEFT, judged: names::STUCK };
     pub(super) const WRITE: Self = Self { sent: &["value"], judged: names::VALUE };
 }
@@ -201,6 +202,12 @@ node! {
         folders: bool = flag("folders"),
         /// `body` has only `lag`: the copies that are not in sync, with the messages that they lack.
         lag: bool = flag("lag"),
+        /// `body` has only the consumer groups with their lag: `groups`, `more` and `problems`.
+        groups: bool = flag("groups"),
+        /// The same for this group alone, with the offsets of its partitions.
+        group: Option<Template> = prop("group", template(how.sent)).optional("none"),
+        /// With `group`: a topic whose partitions count before the group's first commit, too.
+        of_topic: Option<Template> = prop("of-topic", template(how.sent)).optional("none"),
         /// The differences of `topics`, `acls` or `accounts` are removed first; the next `moves` start; `leftovers` are removed.
         change: bool = flag("change"),
     }

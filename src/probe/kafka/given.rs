@@ -5,14 +5,17 @@ use super::accounts::{self, DeclaredAccounts, OUR_ROUNDS};
 use super::admin::Reassignment;
 use super::credentials::Credential;
 use super::folders;
+use super::group_requests::EMPTY;
+use super::groups::{ConsumerGroup, GroupSurvey, WantedGroups};
 use super::lag;
 use super::limits::given_limits;
 use super::metadata::{ClusterMetadata, LiveBroker, PartitionRow};
 use super::moves::{MoveGoal, MoveSurvey};
+use super::offsets::ByPartition;
 use super::placement::{BrokerId, PartitionId};
 use super::sasl::ScramMechanism;
 use super::tasks::BrokerTask;
-use crate::model::{GivenAccount, GivenFolder, GivenMetadata, GivenPartition, GivenQuorum};
+use crate::model::{GivenAccount, GivenFolder, GivenGroup, GivenMetadata, GivenPartition, GivenQuorum};
 use serde_json::{Map, Value, json};
 
 /// Milliseconds since the leader heard a member that follows it, and one that is silent.
@@ -40,6 +43,7 @@ pub(in super::super) fn given_body(metadata: &GivenMetadata, port: u16, extras: 
             return json!({ "folders": metadata.folders.iter().map(row).collect::<Value>() });
         }
         Some(BrokerTask::Lag) => return json!({ "lag": given_lag(metadata) }),
+        Some(BrokerTask::Groups(wanted)) => return given_groups(metadata, wanted),
         None => {}
     }
     let broker = |id: &i64| json!({ "id": id, "host": format!("broker-{id}"), "port": port });
@@ -134,6 +138,30 @@ fn given_lag(metadata: &GivenMetadata) -> Value {
         let given = metadata.partitions.iter().find(|given| id(given) == row.id)?;
         cluster.is_live(broker).then_some(given.behind)
     })
+}
+
+fn given_groups(metadata: &GivenMetadata, wanted: &WantedGroups) -> Value {
+    let group = |given: &GivenGroup| ConsumerGroup {
+        name: given.name.clone(),
+        state: if given.members == 0 { EMPTY } else { "Stable" }.to_owned(),
+        members: usize::try_from(given.members).ok(),
+        committed: Ok(given
+            .committed
+            .iter()
+            .map(|(topic, number, at)| ((topic.clone(), small(*number)), *at))
+            .collect()),
+    };
+    let offsets = |of: fn(&GivenPartition) -> i64| -> ByPartition {
+        let led = metadata.partitions.iter().filter(|given| metadata.brokers.contains(&given.leader));
+        led.map(|given| ((given.topic.clone(), small(given.number)), of(given))).collect()
+    };
+    let survey = GroupSurvey {
+        groups: metadata.groups.iter().filter(|given| wanted.has(&given.name)).map(group).collect(),
+        starts: offsets(|given| given.start),
+        ends: offsets(|given| given.end),
+        problems: Vec::new(),
+    };
+    survey.body(&cluster(metadata), wanted)
 }
 
 fn partition(given: &GivenPartition, with_spare: bool) -> Value {

@@ -12,8 +12,11 @@ const LIST_OFFSETS: i16 = 2;
 const DESCRIBE_LOG_DIRS: i16 = 35;
 
 /// In place of a time: the offset of the first message, and the one after the last.
-const EARLIEST: i64 = -2;
-const LATEST: i64 = -1;
+pub(super) const EARLIEST: i64 = -2;
+pub(super) const LATEST: i64 = -1;
+
+/// In place of a broker's id: only the leader answers.
+const CLIENT: i32 = -1;
 
 /// In place of a broker's id: a follower answers, too (`ListOffsetsRequest.DEBUGGING_REPLICA_ID`).
 const DEBUGGING_REPLICA: i32 = -2;
@@ -43,8 +46,27 @@ pub(super) async fn ends_of_copies(
     stream: &mut dyn Stream,
     partitions: &PartitionNumbers<'_>,
 ) -> Result<ByPartition, ProbeError> {
-    let mut says = DEBUGGING_REPLICA.to_be_bytes().to_vec();
-    list(&mut says, partitions, &LATEST.to_be_bytes())?;
+    offsets_for(DEBUGGING_REPLICA, stream, partitions, LATEST).await
+}
+
+/// An offset of each partition, as consumers see it. A partition that the broker does not lead is left out.
+pub(super) async fn known_offsets(
+    stream: &mut dyn Stream,
+    partitions: &PartitionNumbers<'_>,
+    which: i64,
+) -> Result<ByPartition, ProbeError> {
+    offsets_for(CLIENT, stream, partitions, which).await
+}
+
+/// Partitions with an error are left out.
+async fn offsets_for(
+    asker: i32,
+    stream: &mut dyn Stream,
+    partitions: &PartitionNumbers<'_>,
+    which: i64,
+) -> Result<ByPartition, ProbeError> {
+    let mut says = asker.to_be_bytes().to_vec();
+    list(&mut says, partitions, &which.to_be_bytes())?;
     let answer = send_request(stream, &framed(LIST_OFFSETS, 1, &says)).await?;
     let mut ends = ByPartition::new();
     AnswerBytes::of_answer(&answer)?.array(|bytes| {
@@ -73,7 +95,7 @@ async fn offsets(
     partitions: &PartitionNumbers<'_>,
     time: i64,
 ) -> Result<ByPartition, ProbeError> {
-    let mut says = (-1i32).to_be_bytes().to_vec(); // asked by a client, and not by a replica
+    let mut says = CLIENT.to_be_bytes().to_vec();
     list(&mut says, partitions, &time.to_be_bytes())?;
     read_offsets(&send_request(stream, &framed(LIST_OFFSETS, 1, &says)).await?)
 }

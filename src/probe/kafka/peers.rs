@@ -1,9 +1,10 @@
 //! Connections to the other nodes of the probed broker's service. Only a broker itself takes its settings, and with
 //! ZooKeeper only the controller takes moves. A node's id is the ordinal of its instance.
 
+use super::metadata::LiveBroker;
 use super::placement::BrokerId;
 use super::sasl::{self, ScramMechanism};
-use crate::desired::{Instance, Platform};
+use crate::desired::{DesiredHost, Instance, Platform};
 use crate::model::Hidden;
 use crate::probe::answer::ProbeError;
 use crate::probe::connection::{ConnectionWay, ways};
@@ -19,6 +20,8 @@ pub(in super::super) struct BrokerPeers<'a> {
     pub(in super::super) platform: &'a Platform,
     pub(in super::super) dial: &'a dyn Dial,
     pub(in super::super) probed: &'a Instance,
+    /// The host from which it is reached.
+    pub(in super::super) host: &'a DesiredHost,
     /// The port of the probe. Other brokers may have another number for it.
     pub(in super::super) port: u16,
 }
@@ -44,18 +47,45 @@ impl BrokerPeers<'_> {
         for instance in instances {
             let port = port.or_else(|| instance.ports.get(port_name?).copied());
             let Some((port, host)) = port.zip(self.platform.hosts.get(&instance.id.host)) else { continue };
-            let target = ProbedInstance { instance, host };
-            for way in ways(self.platform, self.dial, target, port).await? {
-                match tokio::time::timeout(OPEN_WITHIN, self.log_in(target, port, &way)).await {
-                    Ok(Ok(stream)) => return Ok(stream),
-                    Ok(Err(error)) => {
-                        failure = ProbeError::Request(format!("{}: {}", instance.id, way.explained(error)));
-                    }
-                    Err(_) => failure = ProbeError::Request(format!("{} does not answer", instance.id)),
-                }
+            match self.open_at(ProbedInstance { instance, host }, port).await {
+                Ok(stream) => return Ok(stream),
+                Err(error) => failure = error,
             }
         }
         Err(failure)
+    }
+
+    /// Connects to a live broker and logs in. The ids of an external service are not known, so its brokers are reached at the
+    /// addresses that they advertise. The login goes only to addresses that the file names.
+    pub(super) async fn open_broker(&self, broker: &LiveBroker) -> Result<Box<dyn Stream>, ProbeError> {
+        if !self.platform.external.contains_key(&self.probed.id) {
+            return self.open(broker.id, None).await;
+        }
+        let mut declared = self.platform.external.values();
+        let external = declared.find(|one| one.instance.service == self.probed.service && one.address == broker.host);
+        let Some(external) = external else {
+            let advertised = &broker.host;
+            return Err(ProbeError::Request(format!(
+                "`external` lacks {advertised}, the address of broker {}",
+                broker.id
+            )));
+        };
+        let host = DesiredHost { address: external.address.clone(), ..self.host.clone() };
+        let port = u16::try_from(broker.port).unwrap_or(self.port);
+        self.open_at(ProbedInstance { instance: &external.instance, host: &host }, port).await
+    }
+
+    async fn open_at(&self, target: ProbedInstance<'_>, port: u16) -> Result<Box<dyn Stream>, ProbeError> {
+        let id = &target.instance.id;
+        let mut failure = format!("there is no way to connect to {id}");
+        for way in ways(self.platform, self.dial, target, port).await? {
+            match tokio::time::timeout(OPEN_WITHIN, self.log_in(target, port, &way)).await {
+                Ok(Ok(stream)) => return Ok(stream),
+                Ok(Err(error)) => failure = format!("{id}: {}", way.explained(error)),
+                Err(_) => failure = format!("{id} does not answer"),
+            }
+        }
+        Err(ProbeError::Request(failure))
     }
 
     /// Whether the probed broker takes this password of a user, at a port.
@@ -67,8 +97,7 @@ impl BrokerPeers<'_> {
         password: &Hidden,
     ) -> Result<bool, ProbeError> {
         let no_way = || ProbeError::Request(format!("there is no way to connect to {}", self.probed.id));
-        let host = self.platform.hosts.get(&self.probed.id.host).ok_or_else(no_way)?;
-        let target = ProbedInstance { instance: self.probed, host };
+        let target = ProbedInstance { instance: self.probed, host: self.host };
         let way = ways(self.platform, self.dial, target, port).await?.into_iter().next().ok_or_else(no_way)?;
         let mut stream = self.connect(target, port, &way).await?;
         sasl::accepts(&mut *stream, mechanism, user, password).await.map_err(|error| way.explained(error))

@@ -5,6 +5,7 @@ use super::accounts::{self, DeclaredAccounts};
 use super::admin::{self, ELECT_LEADERS, UNREGISTER_BROKER};
 use super::configs::BROKER;
 use super::folders;
+use super::groups::{self, WantedGroups};
 use super::lag;
 use super::leftovers::{self, DeclaredNodes};
 use super::limits::describe;
@@ -34,6 +35,8 @@ pub(in super::super) enum BrokerTask {
     Folders,
     /// Reads the copies that are not in sync.
     Lag,
+    /// Reads consumer groups.
+    Groups(WantedGroups),
 }
 
 impl BrokerTask {
@@ -62,6 +65,7 @@ impl BrokerTask {
             }
             Self::Folders => json!({"folders": folders::exchange(&mut *stream, apis).await?}),
             Self::Lag => json!({"lag": lag::exchange(&mut *stream, peers).await?}),
+            Self::Groups(wanted) => groups::exchange(&mut *stream, peers, apis, wanted).await?,
             Self::Elect => json!({"elected": elect(stream, peers, apis).await?}),
         })
     }

@@ -8,10 +8,11 @@ use crate::platform::declare::{declare, host, service_name, setting};
 use crate::platform::drive::{self, How, left_to_do, paused, state, with_faults};
 use crate::platform::spec::{Change, Spec, example};
 use crate::random::interrupted_operations;
+use crate::silences;
 use es_cluster::apply::{Cancel, RunEnd};
 use es_cluster::inventory::{HoldKind, HostObservation, Observation};
 use es_cluster::model::{Batch, HostName, Name, TransportKind, ZoneName};
-use es_cluster::plan::Request;
+use es_cluster::plan::{PlanOptions, Request};
 use es_cluster::sim::{Crash, Effect, FaultTime, Faults, Traced};
 use fleet::{Fleet, Maintained, all_hosts_once, as_fleet, patch};
 use std::collections::BTreeSet;
@@ -272,5 +273,29 @@ fn instances_of_one_host_that_no_rule_judges_together_need_a_waiver() {
         fleet.assert_refused(&fleet.inventory().await, "max-unavailable", "has no `stops-together`");
         fleet.waive("max-unavailable");
         fleet.assert_one_host_at_a_time(&fleet.finish().await.trace);
+    });
+}
+
+#[test]
+fn a_host_is_silenced_for_its_own_reboot_alone() {
+    paused(async {
+        let (cluster, platform) = (silences::running().await, as_fleet(silences::with_pager(1)));
+        let fleet = Fleet { cluster, platform, request: patch("upgrade"), options: PlanOptions::default() };
+        let run = fleet.finish().await;
+        let mut open = BTreeSet::new();
+        for traced in &run.trace {
+            match &traced.effect {
+                Effect::Silence { instance, host, lasts, .. } if *lasts > Some(Duration::from_mins(1)) => {
+                    open.insert((host, instance.as_ref()));
+                }
+                Effect::Silence { instance, host, .. } => assert!(open.remove(&(host, instance.as_ref()))),
+                Effect::Reboot { host } => {
+                    let instances = fleet.platform.declared.keys().filter(|id| id.host == *host).map(Some);
+                    assert_eq!(open, instances.chain([None]).map(|instance| (host, instance)).collect());
+                }
+                _ => {}
+            }
+        }
+        assert!(open.is_empty() && run.reboots().len() == 3, "{open:?}");
     });
 }

@@ -1,0 +1,164 @@
+//! Silences the alerts of the instances that a run stops, and of the hosts that it reboots.
+//!
+//! A silence is short, and is extended while the run lives. So it needs no record: after a lost controller it expires.
+//! Nothing here fails a step.
+
+use super::events::EventKind;
+use super::open_silences::OpenSilence;
+use super::run::Run;
+use super::subject::EventSubject;
+use crate::host::SilenceRequest;
+use crate::model::{InstanceId, Name, ServiceName};
+use crate::plan::{Action, Roll};
+use futures::future::join_all;
+use std::collections::BTreeMap;
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::time::{Instant, sleep};
+
+/// How long a silence lasts unless it is extended.
+const LASTS: Duration = Duration::from_mins(10);
+
+/// Its age when it is extended. Several attempts may fail before it expires.
+const EXTENDED_AFTER: Duration = Duration::from_mins(3);
+
+/// How long it outlasts the recovery: the instance must be scraped, and the rules evaluated, before an alert is resolved.
+const GRACE: Duration = Duration::from_mins(1);
+
+/// How often silences are looked at, and how long no stop waits for a service after it has failed.
+const RETRY_AFTER: Duration = Duration::from_secs(30);
+
+impl Run<'_> {
+    /// Silences an instance or a host, unless the run has done so.
+    pub(super) async fn silence(&self, subject: EventSubject) {
+        let (host, instance, verb) = match &subject {
+            EventSubject::Instance(id) => (&id.host, Some(id), "stops"),
+            EventSubject::Host(host) => (host, None, "reboots"),
+            EventSubject::Service(_) => return,
+        };
+        let new = |(service, rule)| {
+            let request = SilenceRequest {
+                service,
+                rule,
+                instance: instance.cloned(),
+                host: host.clone(),
+                id: None,
+                lasts: None,
+                author: self.options.claim.who.clone(),
+                comment: format!("esapply {verb} {subject} (run {})", self.options.run),
+            };
+            OpenSilence { request, due: Instant::now() }
+        };
+        let silences: Vec<OpenSilence> = self.silence_rules().into_iter().map(new).collect();
+        if !silences.is_empty() {
+            let open =
+                Arc::clone(self.state().silences.open.entry(subject).or_insert_with(|| Arc::new(silences.into())));
+            self.set_due_silences(&open).await;
+        }
+    }
+
+    /// Ends the silences of an instance or a host: soon if it is well, and otherwise at once, so that its alerts are sent.
+    pub(super) async fn end_silence(&self, subject: &EventSubject, is_well: bool) {
+        let Some(open) = self.state().silences.open.remove(subject) else { return };
+        let silences = std::mem::take(&mut *open.lock().await);
+        let made = silences.into_iter().map(|silence| silence.request).filter(|request| request.id.is_some());
+        let ends: Vec<_> = made.map(|request| SilenceRequest { lasts: is_well.then_some(GRACE), ..request }).collect();
+        let services = self.connections.services();
+        for request in ends {
+            if let Err(why) = services.silence(&request).await {
+                let what = format!(
+                    "the silence of {subject} stays until it expires, {} minutes at most",
+                    LASTS.as_secs() / 60
+                );
+                self.note_failed_silence(&request.service, &what, &why).await;
+            }
+        }
+    }
+
+    /// Ends the silences of an instance after its roll, unless it is down and a later step starts it or waits for it.
+    pub(super) async fn end_silence_after(&self, roll: &Roll, is_done: bool) {
+        if is_done && !roll.actions.iter().any(|action| matches!(action, Action::AwaitReady { .. })) {
+            return;
+        }
+        let is_well = is_done || self.state().rolled_back.contains(&roll.instance);
+        self.end_silence(&EventSubject::Instance(roll.instance.clone()), is_well).await;
+    }
+
+    /// Does the work of a run, and extends its silences meanwhile.
+    pub(super) async fn extending_silences<T>(&self, work: impl Future<Output = T>) -> T {
+        tokio::select! {
+            biased;
+            result = work => result,
+            never = self.extend_silences() => match never {},
+        }
+    }
+
+    /// Ends the silences that are left at the end of a run.
+    pub(super) async fn end_all_silences(&self, is_well: bool) {
+        let subjects: Vec<EventSubject> = self.state().silences.open.keys().cloned().collect();
+        join_all(subjects.iter().map(|subject| self.end_silence(subject, is_well))).await;
+    }
+
+    async fn extend_silences(&self) -> Infallible {
+        loop {
+            sleep(RETRY_AFTER).await;
+            let all: Vec<_> = self.state().silences.open.values().cloned().collect();
+            join_all(all.iter().map(|open| self.set_due_silences(open))).await;
+        }
+    }
+
+    async fn set_due_silences(&self, open: &tokio::sync::Mutex<Vec<OpenSilence>>) {
+        let mut silences = open.lock().await;
+        for silence in silences.iter_mut().filter(|silence| silence.due <= Instant::now()) {
+            let failed_at = self.state().silences.failed_at.get(&silence.request.service).copied();
+            if failed_at.is_some_and(|failed_at| failed_at.elapsed() < RETRY_AFTER) {
+                continue;
+            }
+            match self.set_silence(&silence.request).await {
+                Ok(id) => (silence.request.id, silence.due) = (id, Instant::now() + EXTENDED_AFTER),
+                Err(why) => {
+                    let what = "alerts that this run causes may be sent: they can't be silenced";
+                    self.note_failed_silence(&silence.request.service, what, &why).await;
+                }
+            }
+        }
+    }
+
+    async fn set_silence(&self, request: &SilenceRequest) -> Result<Option<String>, String> {
+        let (services, request) =
+            (self.connections.services(), SilenceRequest { lasts: Some(LASTS), ..request.clone() });
+        match services.silence(&request).await {
+            // The service may have lost its silences.
+            Err(_) if request.id.is_some() => services.silence(&SilenceRequest { id: None, ..request }).await,
+            answer => answer,
+        }
+    }
+
+    /// Warns of the first failure of a service.
+    async fn note_failed_silence(&self, service: &ServiceName, what: &str, why: &str) {
+        let earlier = self.state().silences.failed_at.insert(service.clone(), Instant::now());
+        if earlier.is_none() {
+            let subject = EventSubject::Service(service.clone());
+            self.tell(EventKind::Warned { subject, text: format!("{what}: {why}") }).await;
+        }
+    }
+
+    /// The rules of all services that may send alerts. One that was never installed sends none, and a destruction stops
+    /// them, too.
+    fn silence_rules(&self) -> Vec<(ServiceName, Name)> {
+        let is_installed = |id: &InstanceId| {
+            let observed = self.observed(&id.host).and_then(|host| host.instances.get(id.role.as_str()));
+            observed.is_some_and(|observed| observed.current.is_some()) || self.state().started.contains(id)
+        };
+        let ours = self.platform.services.values().filter(|service| !service.module.silences.is_empty());
+        let ours = ours.filter(|service| service.instances.iter().any(is_installed));
+        let ours = ours.map(|service| (&service.name, &service.module));
+        let external = self.platform.external.values().map(|one| (&one.instance.service, &one.instance.module));
+        let mut rules = Vec::new();
+        for (service, module) in ours.chain(external).collect::<BTreeMap<_, _>>() {
+            rules.extend(module.silences.iter().map(|rule| (service.clone(), rule.name.clone())));
+        }
+        if !rules.is_empty() && self.plan.destroys().is_some() { Vec::new() } else { rules }
+    }
+}

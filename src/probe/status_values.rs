@@ -1,0 +1,50 @@
+//! Reads the named values of a module's `status`.
+
+use super::scope::ProbeScope;
+use super::services::Prober;
+use super::values::ask;
+use crate::desired::Instance;
+use crate::inventory::ValueReading;
+use crate::model::{ServiceName, StatusValue};
+use futures::future::join_all;
+use serde_json::json;
+
+impl Prober {
+    /// Those that apply to the service.
+    pub(super) async fn read_status_values(&self, service: &ServiceName) -> Vec<ValueReading> {
+        let Ok(service) = self.service(service) else { return Vec::new() };
+        let scope = self.scope(self.members(service, false), None);
+        let readings = join_all(service.module.status_values.iter().map(|declared| read(declared, &scope))).await;
+        readings.into_iter().flatten().collect()
+    }
+}
+
+/// `None` if the value is about no instance.
+async fn read(declared: &StatusValue, scope: &ProbeScope<'_>) -> Option<ValueReading> {
+    let name = declared.name.clone();
+    let value_and_text = match applying(declared, scope).transpose()? {
+        Ok((first, scope)) => ask(&declared.read, &scope).await.and_then(|value| {
+            let context = first.context.with(&json!({"value": value, "now": scope.source.now()}));
+            Ok((value, context.render(&declared.show.0).map_err(|error| format!("`show`: {error}"))?))
+        }),
+        Err(why) => Err(why),
+    };
+    Some(match value_and_text {
+        Ok((value, text)) => ValueReading { name, value: Ok(value), text },
+        Err(why) => ValueReading { text: format!("{name} can't be read: {why}"), name, value: Err(why) },
+    })
+}
+
+/// The scope with the members that the value is about, and the first of them.
+fn applying<'a>(
+    declared: &StatusValue,
+    scope: &ProbeScope<'a>,
+) -> Result<Option<(&'a Instance, ProbeScope<'a>)>, String> {
+    let mut members = Vec::new();
+    for &member in scope.members.iter().filter(|member| member.is_probed_by(&declared.read.probe)) {
+        let applies = declared.when.as_ref().map_or(Ok(true), |when| member.context.eval_bool(&when.0));
+        members.extend(applies.map_err(|error| format!("`when`: {error}"))?.then_some(member));
+    }
+    let first = members.first().copied();
+    Ok(first.map(|first| (first, ProbeScope { members, ..scope.clone() })))
+}

@@ -8,6 +8,7 @@
 mod accounts;
 mod acls;
 mod admin;
+mod batch;
 mod compact;
 mod configs;
 mod credentials;
@@ -25,7 +26,9 @@ mod peers;
 mod placement;
 mod quorum;
 mod sasl;
+mod set_aside;
 mod spare;
+mod stalled;
 mod stricter;
 mod tasks;
 mod throttles;

@@ -85,6 +85,8 @@ impl ProbeRequest {
                 let task = task.or(wanted.folders.then_some(kafka::BrokerTask::Folders));
                 let task = task.or(wanted.lag.then_some(kafka::BrokerTask::Lag));
                 let task = task.or(groups(wanted, render)?.map(kafka::BrokerTask::Groups));
+                let task = task.or(declared(wanted.stalled.as_ref(), render)?.map(kafka::BrokerTask::Stalled));
+                let task = task.or(declared(wanted.set_aside.as_ref(), render)?.map(kafka::BrokerTask::SetAside));
                 let (apis, spare, quorum, change) = (wanted.apis, wanted.spare, wanted.quorum, wanted.change);
                 let partitions = spare || readers.may_read("partitions");
                 Self::Kafka {
@@ -145,7 +147,7 @@ impl ProbeRequest {
             ProbeKind::Tcp { .. } => true,
             ProbeKind::Kafka(wanted) => {
                 let changes_broker = wanted.broker.as_ref().is_some_and(|broker| broker.set.is_some());
-                !changes_broker && !wanted.change && !wanted.elect
+                !changes_broker && !wanted.change && !wanted.elect && wanted.set_aside.is_none()
             }
             ProbeKind::Exec { .. } => false,
         }
@@ -169,6 +171,8 @@ impl fmt::Display for ProbeRequest {
                 kafka::BrokerTask::Folders => write!(f, "log folders on port {port}"),
                 kafka::BrokerTask::Lag => write!(f, "copies that are not in sync on port {port}"),
                 kafka::BrokerTask::Groups(_) => write!(f, "consumer groups on port {port}"),
+                kafka::BrokerTask::Stalled(_) => write!(f, "the offsets of a group on port {port}"),
+                kafka::BrokerTask::SetAside(skipped) => write!(f, "setting aside {skipped} on port {port}"),
                 kafka::BrokerTask::Elect => write!(f, "an election of leaders on port {port}"),
             },
             Self::Kafka { port, extras } => match (&extras.broker, &extras.topics) {

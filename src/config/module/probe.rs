@@ -208,6 +208,12 @@ node! {
         group: Option<Template> = prop("group", template(how.sent)).optional("none"),
         /// With `group`: a topic whose partitions count before the group's first commit, too.
         of_topic: Option<Template> = prop("of-topic", template(how.sent)).optional("none"),
+        /// A `group`, its `topic` and `millis` as JSON. `body` has only `stalled`: the `partition` and `offset` of each
+        /// message that the group's members do not get past for so long.
+        stalled: Option<Template> = prop("stalled", template(how.sent)).optional("none"),
+        /// A `group`, its `topic`, such `messages` and another topic `to` as JSON. The messages are copied there, and the
+        /// group goes on after them. `body` has only their number, `set_aside`.
+        set_aside: Option<Template> = prop("set-aside", template(how.sent)).optional("none"),
         /// The differences of `topics`, `acls` or `accounts` are removed first; the next `moves` start; `leftovers` are removed.
         change: bool = flag("change"),
     }

@@ -5,7 +5,7 @@ use super::accounts::{self, DeclaredAccounts, OUR_ROUNDS};
 use super::admin::Reassignment;
 use super::credentials::Credential;
 use super::folders;
-use super::group_requests::EMPTY;
+use super::group_requests::{EMPTY, STABLE};
 use super::groups::{ConsumerGroup, GroupSurvey, WantedGroups};
 use super::lag;
 use super::limits::given_limits;
@@ -44,6 +44,10 @@ pub(in super::super) fn given_body(metadata: &GivenMetadata, port: u16, extras: 
         }
         Some(BrokerTask::Lag) => return json!({ "lag": given_lag(metadata) }),
         Some(BrokerTask::Groups(wanted)) => return given_groups(metadata, wanted),
+        Some(BrokerTask::Stalled(watched)) => {
+            return json!({ "stalled": watched.next_messages(&given_groups(metadata, &watched.wanted())) });
+        }
+        Some(BrokerTask::SetAside(skipped)) => return json!({ "set_aside": skipped.messages.len() }),
         None => {}
     }
     let broker = |id: &i64| json!({ "id": id, "host": format!("broker-{id}"), "port": port });
@@ -143,7 +147,7 @@ fn given_lag(metadata: &GivenMetadata) -> Value {
 fn given_groups(metadata: &GivenMetadata, wanted: &WantedGroups) -> Value {
     let group = |given: &GivenGroup| ConsumerGroup {
         name: given.name.clone(),
-        state: if given.members == 0 { EMPTY } else { "Stable" }.to_owned(),
+        state: if given.members == 0 { EMPTY } else { STABLE }.to_owned(),
         members: usize::try_from(given.members).ok(),
         committed: Ok(given
             .committed

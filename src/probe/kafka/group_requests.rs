@@ -27,6 +27,9 @@ pub(super) const DEAD: &str = "Dead";
 /// The state of a group without members.
 pub(super) const EMPTY: &str = "Empty";
 
+/// The state of a group whose members have their partitions.
+pub(super) const STABLE: &str = "Stable";
+
 /// Groups in one request, or requests that are sent before the first answer is read.
 const AT_ONCE: usize = 200;
 
@@ -34,7 +37,8 @@ const AT_ONCE: usize = 200;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct GroupMembers {
     pub(super) state: String,
-    pub(super) members: usize,
+    /// Their ids.
+    pub(super) members: Vec<String>,
 }
 
 /// The groups of consumers, each with its state if the broker tells it.
@@ -88,11 +92,11 @@ fn read_members(answer: &[u8]) -> Result<Vec<(String, GroupMembers)>, ProbeError
         let (code, name, state) = (bytes.int16()?, bytes.text()?, bytes.text()?);
         let (_kind, _protocol) = (bytes.text()?, bytes.text()?);
         let members = bytes.array(|bytes| {
-            let (_id, _client, _host) = (bytes.text()?, bytes.text()?, bytes.text()?);
+            let (id, _client, _host) = (bytes.text()?, bytes.text()?, bytes.text()?);
             // Its subscription, and its assignment.
-            skip_bytes(bytes).and_then(|()| skip_bytes(bytes))
+            skip_bytes(bytes).and_then(|()| skip_bytes(bytes)).map(|()| id)
         })?;
-        Ok((code == 0 && state != DEAD).then_some((name, GroupMembers { state, members: members.len() })))
+        Ok((code == 0 && state != DEAD).then_some((name, GroupMembers { state, members })))
     })?;
     Ok(groups.into_iter().flatten().collect())
 }
@@ -177,7 +181,7 @@ mod tests {
         let member: &[u8] = b"\0\x01m\0\x01c\0\x01h\0\0\0\x02xx\xff\xff\xff\xff";
         let stable = [b"\0\0\0\x01a\0\x06Stable\0\0\0\0\0\0\0\x02", member, member].concat();
         let whole = answer(&[b"\0\0\0\x02", &stable, b"\0\0\0\x01b\0\x04Dead\0\0\0\0\0\0\0\0"]);
-        let expected = GroupMembers { state: "Stable".to_owned(), members: 2 };
+        let expected = GroupMembers { state: "Stable".to_owned(), members: vec!["m".to_owned(); 2] };
         assert_eq!(read_members(&whole).unwrap(), [("a".to_owned(), expected)]);
         assert!((0..whole.len()).all(|cut| read_members(&whole[..cut]).is_err()));
     }

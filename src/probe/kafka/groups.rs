@@ -134,7 +134,7 @@ async fn groups_of(
     let mut groups = Vec::new();
     for ((name, state), committed) in listed.into_iter().zip(committed) {
         let (state, members) = match (described.remove(&name), state) {
-            (Some(described), _) => (described.state, Some(described.members)),
+            (Some(described), _) => (described.state, Some(described.members.len())),
             (None, Some(state)) if state == EMPTY => (state, Some(0)),
             (None, state) => (state.unwrap_or_else(|| DEAD.to_owned()), None),
         };

@@ -14,6 +14,8 @@ use super::moves::{self, MoveGoal};
 use super::newest_version;
 use super::peers::BrokerPeers;
 use super::placement::PartitionId;
+use super::set_aside::{self, SkippedMessages};
+use super::stalled::{self, WatchedGroup};
 use crate::probe::answer::ProbeError;
 use crate::remote::Stream;
 use serde_json::{Value, json};
@@ -37,6 +39,10 @@ pub(in super::super) enum BrokerTask {
     Lag,
     /// Reads consumer groups.
     Groups(WantedGroups),
+    /// Reads the messages that a group does not get past.
+    Stalled(WatchedGroup),
+    /// Copies messages to another topic, and moves a group past them.
+    SetAside(SkippedMessages),
 }
 
 impl BrokerTask {
@@ -66,6 +72,8 @@ impl BrokerTask {
             Self::Folders => json!({"folders": folders::exchange(&mut *stream, apis).await?}),
             Self::Lag => json!({"lag": lag::exchange(&mut *stream, peers).await?}),
             Self::Groups(wanted) => groups::exchange(&mut *stream, peers, apis, wanted).await?,
+            Self::Stalled(watched) => json!({"stalled": stalled::exchange(&mut *stream, peers, apis, watched).await?}),
+            Self::SetAside(skipped) => json!({"set_aside": set_aside::exchange(&mut *stream, peers, skipped).await?}),
             Self::Elect => json!({"elected": elect(stream, peers, apis).await?}),
         })
     }

@@ -1,0 +1,150 @@
+//! Copies messages that a group does not get past to another topic, and lets the group go on after them.
+//!
+//! A coordinator takes offsets from outside only for a group without members. So the members are removed first, as Kafka's
+//! `removeMembersFromConsumerGroup` does. They join again after their next heartbeat, and read the committed offsets.
+
+use super::batch::{MessageBatch, accepted, code_of_one_partition, one_partition};
+use super::configs::text;
+use super::group_requests;
+use super::metadata::ClusterMetadata;
+use super::peers::BrokerPeers;
+use super::placement::{BrokerId, PartitionId};
+use super::stalled::MessagePlace;
+use super::{AnswerBytes, framed, send_request};
+use crate::probe::answer::ProbeError;
+use crate::remote::Stream;
+use serde::Deserialize;
+use std::fmt;
+
+/// The numbers of the requests.
+const OFFSET_COMMIT: i16 = 8;
+const FIND_COORDINATOR: i16 = 10;
+const LEAVE_GROUP: i16 = 13;
+
+const UNKNOWN_MEMBER: i16 = 25;
+
+/// The errors of a commit after a member has joined again: `ILLEGAL_GENERATION`, this one, and `REBALANCE_IN_PROGRESS`.
+const HAS_MEMBERS: [i16; 3] = [22, UNKNOWN_MEMBER, 27];
+
+/// How often the members are removed for one commit.
+const ATTEMPTS: usize = 10;
+
+/// The messages as a module declares them, in JSON.
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(in super::super) struct SkippedMessages {
+    group: String,
+    topic: String,
+    /// The topic whose first partition gets the copies.
+    to: String,
+    pub(super) messages: Vec<MessagePlace>,
+}
+
+/// `lines-1 at 40, lines-2 at 7`.
+impl fmt::Display for SkippedMessages {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let places = self.messages.iter().map(|one| format!("{}-{} at {}", self.topic, one.partition, one.offset));
+        f.write_str(&places.collect::<Vec<_>>().join(", "))
+    }
+}
+
+/// Returns how many messages it has set aside. One that the group has passed meanwhile is left alone.
+pub(super) async fn exchange(
+    stream: &mut dyn Stream,
+    peers: &BrokerPeers<'_>,
+    skipped: &SkippedMessages,
+) -> Result<usize, ProbeError> {
+    let SkippedMessages { group, topic, to, messages } = skipped;
+    let cluster = ClusterMetadata::fetch(stream).await?;
+    let mut coordinator = open(&cluster, peers, find_coordinator(stream, group).await?).await?;
+    let committed = group_requests::committed(&mut *coordinator, &[group]).await?.pop();
+    let committed = committed.transpose().map_err(ProbeError::Refused)?.unwrap_or_default();
+    let target = PartitionId { topic: to.clone(), number: 0 };
+    let mut copied = Vec::new();
+    for message in messages {
+        if committed.get(&(topic.clone(), message.partition)).is_some_and(|next| *next > message.offset) {
+            continue;
+        }
+        let source = PartitionId { topic: topic.clone(), number: message.partition };
+        let mut leader = open(&cluster, peers, leader_of(&cluster, &source)?).await?;
+        let batch = MessageBatch::fetch(&mut *leader, &source, message.offset).await?;
+        let mut leader = open(&cluster, peers, leader_of(&cluster, &target)?).await?;
+        batch.produce(&mut *leader, &target).await?;
+        copied.push((source, message.offset.saturating_add(1)));
+    }
+    for (partition, next) in &copied {
+        move_offset(&mut *coordinator, group, partition, *next).await?;
+    }
+    Ok(copied.len())
+}
+
+fn leader_of(cluster: &ClusterMetadata, partition: &PartitionId) -> Result<BrokerId, ProbeError> {
+    let row = cluster.partitions.iter().find(|row| row.id == *partition);
+    let leader = row.map(|row| row.leader).filter(|leader| cluster.is_live(*leader));
+    leader.ok_or_else(|| ProbeError::Request(format!("{partition} does not exist, or has no leader")))
+}
+
+async fn open(cluster: &ClusterMetadata, peers: &BrokerPeers<'_>, id: BrokerId) -> Result<Box<dyn Stream>, ProbeError> {
+    let broker = cluster.brokers.iter().find(|broker| broker.id == id);
+    peers.open_broker(broker.ok_or_else(|| ProbeError::Request(format!("broker {id} is down")))?).await
+}
+
+async fn find_coordinator(stream: &mut dyn Stream, group: &str) -> Result<BrokerId, ProbeError> {
+    let mut says = Vec::new();
+    text(&mut says, Some(group))?;
+    let answer = send_request(stream, &framed(FIND_COORDINATOR, 0, &says)).await?;
+    let mut bytes = AnswerBytes::of_answer(&answer)?;
+    accepted(&format!("finding the coordinator of {group}"), bytes.int16()?)?;
+    bytes.int32()
+}
+
+async fn move_offset(
+    coordinator: &mut dyn Stream,
+    group: &str,
+    partition: &PartitionId,
+    offset: i64,
+) -> Result<(), ProbeError> {
+    for _ in 0..ATTEMPTS {
+        remove_members(coordinator, group).await?;
+        let code = commit(coordinator, group, partition, offset).await?;
+        if !HAS_MEMBERS.contains(&code) {
+            return accepted(&format!("moving the offset of {group} in {partition}"), code);
+        }
+    }
+    Err(ProbeError::Request(format!("the members of {group} join again before its offset is moved; run it again")))
+}
+
+async fn remove_members(coordinator: &mut dyn Stream, group: &str) -> Result<(), ProbeError> {
+    let described = group_requests::describe(coordinator, &[group]).await?;
+    for member in described.into_values().flat_map(|described| described.members) {
+        let mut says = Vec::new();
+        text(&mut says, Some(group))?;
+        text(&mut says, Some(&member))?;
+        let answer = send_request(coordinator, &framed(LEAVE_GROUP, 0, &says)).await?;
+        let code = AnswerBytes::of_answer(&answer)?.int16()?;
+        if code != UNKNOWN_MEMBER {
+            accepted(&format!("removing a member of {group}"), code)?;
+        }
+    }
+    Ok(())
+}
+
+/// `OffsetCommit` v2, as no member of the group. Returns the error code.
+async fn commit(
+    coordinator: &mut dyn Stream,
+    group: &str,
+    partition: &PartitionId,
+    offset: i64,
+) -> Result<i16, ProbeError> {
+    let (no_generation, no_member, usual_retention) = (-1i32, "", -1i64);
+    let mut says = Vec::new();
+    text(&mut says, Some(group))?;
+    says.extend(no_generation.to_be_bytes());
+    text(&mut says, Some(no_member))?;
+    says.extend(usual_retention.to_be_bytes());
+    one_partition(&mut says, partition)?;
+    says.extend(offset.to_be_bytes());
+    text(&mut says, None)?; // no note
+    let answer = send_request(coordinator, &framed(OFFSET_COMMIT, 2, &says)).await?;
+    code_of_one_partition(&mut AnswerBytes::of_answer(&answer)?)
+}

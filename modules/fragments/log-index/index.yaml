@@ -1,0 +1,90 @@
+# {{ instance.name }}: written by es_cluster, edits by hand are drift.
+{%- if search_login %}
+extensions:
+  basicauth/search:
+    client_auth:
+      username: {{ search_login.user }}
+      password: {{ search_login.password }}
+{%- endif %}
+processors:
+  transform/document:
+    error_mode: ignore
+    log_statements:
+    # A receiver that tries again sends the records that have been changed here.
+    - conditions:
+      - log.attributes["index.day"] == nil
+      statements:
+      - set(log.observed_time, Now()) where log.observed_time_unix_nano == 0
+      - set(log.time, log.observed_time) where log.time_unix_nano == 0
+      - >-
+        set(log.body, {"@timestamp": log.time_unix_nano / 1000000, "id": log.attributes["uid"],
+        "host": resource.attributes["host.name"], "source": log.attributes["source"],
+        "file": log.attributes["log.file.path"], "message": log.body.string})
+      - set(log.body["level"], log.severity_text) where log.severity_text != ""
+      - set(log.cache, log.attributes["fields"]) where IsMap(log.attributes["fields"])
+      - delete_key(log.attributes, "fields")
+      - delete_key(log.attributes, "uid")
+      - delete_key(log.attributes, "source")
+      - delete_key(log.attributes, "log.file.path")
+      - merge_maps(log.cache, log.attributes, "insert")
+      # The work grows with the square of a line's length.
+      - flatten(log.cache) where Len(log.body["message"]) <= 8192
+      - set(log.body["fields"], Split(ToKeyValueString(log.cache, "=", "\u001f"), "\u001f")) where Len(log.cache) > 0
+{%- for one in field %}
+      - {{ 'set(log.body["typed"]["' ~ one.name ~ '"], String(log.cache["' ~ one.name ~ '"])) where log.cache["' ~ one.name ~ '"] != nil' }}
+{%- endfor %}
+      # A heartbeat may be filled up to the size of the largest message.
+      - >-
+        set(log.body, {"@timestamp": log.body["@timestamp"], "id": log.body["id"], "host": log.body["host"], "source": "heartbeat",
+        "heartbeat": {"number": log.cache["number"], "series": log.cache["series"], "written": log.cache["written"]}})
+        where log.body["source"] == "heartbeat"
+      # The day follows from the record alone, so a repeat goes to the same index. A line's own time also survives a second
+      # reading of its file. It counts from 3 days before the reading to 1 day after it: any date would make an index.
+      - >-
+        set(log.time, log.observed_time) where log.time_unix_nano < log.observed_time_unix_nano - 259200000000000
+        or log.time_unix_nano > log.observed_time_unix_nano + 86400000000000
+      - set(log.attributes["index.day"], FormatTime(log.time, "%Y.%m.%d"))
+connectors:
+  # The exporter calls a refused connection or a write block permanent. Behind this connector every error is tried again.
+  failover/index:
+    priority_levels:
+{%- for node in own_nodes %}
+    - [logs/index-{{ loop.index }}]
+{%- endfor %}
+    retry_interval: 1s
+    sending_queue:
+      enabled: false
+exporters:
+{%- for node in own_nodes %}
+  opensearch/{{ loop.index }}:
+    http:
+      endpoint: {{ node.scheme ~ '://' ~ node.address | url_host ~ ':' ~ node.port }}
+{%- if node.tls %}
+      tls:
+        server_name_override: {{ node.server_name or node.address }}
+{%- if search_trusts %}
+        ca_file: {{ conf ~ '/search-ca.pem' }}
+{%- endif %}
+{%- endif %}
+{%- if search_login %}
+      auth:
+        authenticator: basicauth/search
+{%- endif %}
+    timeout: 60s
+    logs_index: {{ index ~ '-%{index.day}' }}
+    # A repeat replaces the document with its id.
+    bulk_action: index
+    mapping:
+      mode: bodymap
+    retry_on_failure:
+      enabled: false
+    sending_queue:
+      enabled: false
+{%- endfor %}
+service:
+  pipelines:
+{%- for node in own_nodes %}
+    logs/index-{{ loop.index }}:
+      receivers: [failover/index]
+      exporters: [opensearch/{{ loop.index }}]
+{%- endfor %}

@@ -1,0 +1,61 @@
+# {{ instance.name }}: written by es_cluster, edits by hand are drift.
+receivers:
+  kafka:
+{%- for name, value in kafka_connection | items %}
+    {{ name }}: {{ value }}
+{%- endfor %}
+    logs:
+      topics: {{ [topic] }}
+    group_id: {{ consumer_group }}
+    initial_offset: earliest
+    # An offset is committed when the index has all lines before it. Only a message that is no OTLP is left out.
+    message_marking:
+      after: true
+      on_error: false
+      on_permanent_error: true
+    error_backoff:
+      enabled: true
+      initial_interval: 500ms
+      max_interval: 2s
+      multiplier: 1.5
+      randomization_factor: 0.5
+      max_elapsed_time: 0s
+    # A shipper's message has at most 100 lines. Many are under way at a time, so that they share a request.
+    partition_processing:
+      independent: true
+      max_in_flight:
+        records: 100
+        bytes: 2097152
+        window: cross_fetch
+    # Compressed bytes, about a tenth of what they take in memory.
+    max_partition_fetch_size: 262144
+    # It finds new partitions only when it asks.
+    metadata:
+      refresh_interval: 1m
+exporters:
+  nop: {}
+{%- for node in own_nodes %}
+  opensearch/{{ loop.index }}:
+    # The queue only merges messages: the receiver waits until the index has their lines.
+    sending_queue:
+      enabled: true
+      wait_for_result: true
+      block_on_overflow: true
+      num_consumers: {{ parallel_requests }}
+      batch:
+        sizer: items
+        min_size: {{ batch }}
+        flush_timeout: 100ms
+{%- endfor %}
+service:
+  extensions: {{ index_extensions }}
+  pipelines:
+    logs:
+      receivers: [kafka]
+      processors: [transform/document]
+      exporters: [failover/index]
+    # Merging takes the lines out of a message, which the next node may need. Beside a second exporter the first gets a copy.
+{%- for node in own_nodes %}
+    logs/index-{{ loop.index }}:
+      exporters: [opensearch/{{ loop.index }}, nop]
+{%- endfor %}

@@ -24,7 +24,7 @@ const LASTS: Duration = Duration::from_mins(10);
 const EXTENDED_AFTER: Duration = Duration::from_mins(3);
 
 /// How long it outlasts the recovery: the instance must be scraped, and the rules evaluated, before an alert is resolved.
-const GRACE: Duration = Duration::from_mins(1);
+const GRACE: Duration = Duration::from_mins(2);
 
 /// How often silences are looked at, and how long no stop waits for a service after it has failed.
 const RETRY_AFTER: Duration = Duration::from_secs(30);

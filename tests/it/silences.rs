@@ -98,7 +98,7 @@ fn each_instance_is_silenced_from_before_its_stop_until_it_is_healthy() {
         run.assert_done();
         let restart = |id: &InstanceId| {
             let silence = |minutes: u8| format!("silence serving {id} {minutes}m");
-            [silence(10), format!("stop {id}"), format!("start {id}"), silence(1)]
+            [silence(10), format!("stop {id}"), format!("start {id}"), silence(2)]
         };
         assert_eq!(in_words(&run.trace), instances(&changed, "store").iter().flat_map(restart).collect::<Vec<_>>());
     });
@@ -115,7 +115,7 @@ fn a_slow_start_stays_silenced_until_its_rollback_is_healthy() {
         let silenced = silences(&run.trace);
         assert_eq!(silenced.keys().collect::<Vec<_>>(), ["store@node1"]);
         assert!(silenced.values().all(|time| time.end >= time.start + Duration::from_mins(30)), "{silenced:?}");
-        assert_eq!(in_words(&run.trace).pop().as_deref(), Some("silence serving store@node1 1m"));
+        assert_eq!(in_words(&run.trace).pop().as_deref(), Some("silence serving store@node1 2m"));
     });
 }
 

@@ -285,7 +285,7 @@ fn a_host_is_silenced_for_its_own_reboot_alone() {
         let mut open = BTreeSet::new();
         for traced in &run.trace {
             match &traced.effect {
-                Effect::Silence { instance, host, lasts, .. } if *lasts > Some(Duration::from_mins(1)) => {
+                Effect::Silence { instance, host, lasts, .. } if *lasts == Some(Duration::from_mins(10)) => {
                     open.insert((host, instance.as_ref()));
                 }
                 Effect::Silence { instance, host, .. } => assert!(open.remove(&(host, instance.as_ref()))),

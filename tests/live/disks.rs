@@ -6,7 +6,9 @@ use crate::lab::{Lab, kill_moments, until};
 use crate::load::{Load, Watched};
 use crate::look;
 use crate::lost::killed_at;
+use serde_json::Value;
 use std::fs;
+use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -78,6 +80,31 @@ fn a_cache_gets_to_another_disk_and_a_killed_controller_loses_nothing() {
     lab.esapply(&["--purge", "redis@node1"]).expect(0);
     assert_eq!(fs::read_dir(&older).map_or(0, Iterator::count), 0, "{}", older.display());
     assert!(redis(&lab, 1, "GET round").expect("an answer").contains(&format!("\r\n{number}\r\n")));
+}
+
+#[test]
+fn status_shows_the_disk_of_each_folder() {
+    // Its logs are on another file system than its data.
+    let logs = tempfile::tempdir_in("/dev/shm").expect("a folder");
+    fs::set_permissions(logs.path(), fs::Permissions::from_mode(0o755)).expect("others may enter it");
+    let lab = Lab::new("disk-use", CACHE);
+    lab.edit("node3\" mount=#false;", &format!("node3\" mount=#false; log \"{}/redis\";", logs.path().display()));
+    lab.edit("DISKS", &disks(&lab).display().to_string());
+    lab.esplan(&["lock"]).expect(0);
+    assert!(!lab.esplan(&["status"]).expect(4).stdout.contains("disk "), "nothing is installed");
+    lab.esapply(&[]).expect(0);
+    fs::remove_dir_all(disks(&lab).join("first/node2")).expect("removed");
+
+    let text = lab.esplan(&["status"]).stdout;
+    let rows: Vec<&str> = text.lines().skip_while(|line| !line.contains("redis@node1  ")).collect();
+    assert!(rows[0].contains("  disk ") && rows[0].contains("% of "), "{text}");
+    assert!(text.contains("/first/node2  ") && text.contains("unknown: the folder is missing"), "{text}");
+    assert!(text.contains(&format!("    logs  {}/redis ", logs.path().display())), "{text}");
+    let status: Value = serde_json::from_str(&lab.esplan(&["status", "--format", "json"]).stdout).expect("JSON");
+    let disk = &status["services"][0]["instances"][2]["disks"][1];
+    let measured = rustix::fs::statvfs(logs.path()).expect("its disk");
+    assert!(disk["holds"] == "logs" && disk["mount"] == "/dev/shm", "{disk}");
+    assert_eq!(disk["size"], measured.f_blocks * measured.f_frsize);
 }
 
 /// The platform with its folders on these disks.

@@ -34,6 +34,7 @@ mod ensemble;
 mod faults;
 mod first_page;
 mod flow_support;
+mod groups;
 mod held;
 mod hostile;
 mod import;

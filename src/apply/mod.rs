@@ -2,6 +2,7 @@
 //! instance of a batch is next), and reaches hosts and services only through [`crate::host::Connections`].
 
 mod after_stop;
+mod backup;
 mod budget;
 mod cancel;
 mod certificates;

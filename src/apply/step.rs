@@ -65,6 +65,10 @@ impl Run<'_> {
                 let work = self.check_before_phase(step, service, rules, members, *within);
                 return self.recorded(&journal_host, &step.id, subject, action, work).await;
             }
+            StepKind::Backup { service, within } => {
+                let work = self.back_up(&step.id, service, *within);
+                return self.recorded(&journal_host, &step.id, subject, action, work).await;
+            }
             StepKind::Certify { instance, source, installs } => {
                 self.look(&instance.host).await?;
                 let declared = self.instance_of(step, instance)?;
@@ -243,8 +247,9 @@ pub(super) fn subject(step: &Step) -> Option<EventSubject> {
         StepKind::PickNext { candidates, .. } => {
             candidates.first().map(|roll| EventSubject::Service(roll.service.clone()))
         }
-        StepKind::Repair { service, .. } | StepKind::Gate { service, .. } | StepKind::Before { service, .. } => {
-            Some(EventSubject::Service(service.clone()))
-        }
+        StepKind::Repair { service, .. }
+        | StepKind::Gate { service, .. }
+        | StepKind::Backup { service, .. }
+        | StepKind::Before { service, .. } => Some(EventSubject::Service(service.clone())),
     }
 }

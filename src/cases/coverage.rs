@@ -1,7 +1,7 @@
 //! Which gates and rules of a module the cases make hold, and which they make fail.
 
 use crate::diag::{Place, Sources, Span};
-use crate::model::{CaseGate, Cluster, Gate, Module, ModuleName, Probe, SafetyRule};
+use crate::model::{BackupStage, CaseGate, Cluster, Gate, Module, ModuleName, Probe, SafetyRule};
 
 /// A gate or rule that no case makes both hold and fail.
 #[derive(Debug, Clone)]
@@ -75,6 +75,11 @@ impl<'m> Coverage<'m> {
         let before_phases = module.phases.iter().flat_map(|phases| &phases.list).flat_map(|phase| &phase.before);
         for rule in stop_rules(module).chain(before_phases) {
             coverage.add_probe(format!("rule \"{}\"", rule.name), &rule.probe);
+        }
+        if let Some(backup) = &module.backup {
+            for (word, stage) in BackupStage::WORDS {
+                coverage.add_probe(format!("backup \"{word}\""), backup.probe(stage));
+            }
         }
         let steps = module.upgrade.steps.iter().map(|step| (format!("step \"{}\"", step.name), &step.when));
         let outages = module.upgrade.outages.iter().map(|rule| (format!("outage \"{}\"", rule.name), &rule.condition));

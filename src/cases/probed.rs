@@ -5,10 +5,13 @@ use super::text::{Unmet, compare, compare_verdict, has};
 use crate::desired::{Instance, Platform};
 use crate::host::{AwaitedWork, Question, Services as _};
 use crate::inventory::ValueReading;
-use crate::model::{CaseGate, ExpectedText, ExpectedVerdict, InstanceId, Name, WaitKind};
+use crate::model::{BackupStage, CaseGate, ExpectedText, ExpectedVerdict, InstanceId, Name, WaitKind};
 use crate::plan::GateKind;
 use crate::probe::{GivenAnswers, ProbeRecord, Prober};
 use serde_json::{Value, json};
+
+/// When the backup of a case was started, in seconds: the time of all cases.
+const BACKUP_STARTED: u64 = 1_767_225_600;
 
 /// Asks about one instance, or about its service.
 pub(super) struct CaseProbes<'a> {
@@ -102,6 +105,22 @@ impl CaseProbes<'_> {
             coverage.decided(Decided::At(rule.find.value.0.span), expected.is_none());
         }
         Ok(())
+    }
+
+    pub(super) async fn backup(
+        &self,
+        stage: BackupStage,
+        expected: &ExpectedVerdict,
+        request: &ExpectedText,
+        coverage: &mut Coverage<'_>,
+    ) -> Unmet {
+        let backup = self.instance.module.backup.as_ref().ok_or("the module has no `backup`")?;
+        let question = Question::Backup { service: self.instance.service.clone(), stage, started: BACKUP_STARTED };
+        let verdict = self.prober.ask(&question).await;
+        let record = self.record()?;
+        compare_verdict("the probe", (!verdict.holds).then_some(&verdict.says), expected)?;
+        coverage.decided(Decided::Probe(backup.probe(stage)), verdict.holds);
+        compare("the request", &record.requests.join("\n"), None, request)
     }
 
     pub(super) async fn leads(&self, expected: bool) -> Unmet {

@@ -187,6 +187,7 @@ impl<'a> CaseRun<'a> {
                 probes()?.rule_together(name, others, verdict, coverage).await
             }
             Expected::Fault(name, text) => probes()?.fault(name, text.as_ref(), coverage).await,
+            Expected::Backup(stage, verdict, request) => probes()?.backup(*stage, verdict, request, coverage).await,
             Expected::Leads(leads) => probes()?.leads(*leads).await,
             Expected::Reads(setting, value) => probes()?.reads(setting, value).await,
             Expected::Writes { setting, value, request, verdict } => {

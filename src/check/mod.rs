@@ -5,6 +5,7 @@
 //! It shares the types of a plan and the list of rounds with the planner, and no other logic: the planner decides by
 //! differences; this reads only the order and the actions of steps, and works out again which instances are down when.
 
+mod backups;
 mod budget;
 mod certificates;
 mod deletions;
@@ -67,6 +68,7 @@ fn judge_changes(reading: &Reading<'_>, violations: &mut Vec<Violation>) {
     rolls::judge(reading, violations);
     waves::judge(reading, violations);
     deletions::judge(reading, violations);
+    backups::judge(reading, violations);
     budget::judge(reading, violations);
     outside_prefix::judge(reading, violations);
     phases::judge(reading, violations);

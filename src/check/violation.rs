@@ -42,6 +42,8 @@ pub enum Violation {
     DeletesBeforeCanary { step: String, canary: String },
     #[error("`{step}` deletes data, and no gate has seen {service} healthy before")]
     DeletesUngated { step: String, service: ServiceName },
+    #[error("`{step}` has no way back, and does not wait for the backup of {service}")]
+    BeforeBackup { step: String, service: ServiceName },
     #[error("`{step}` deletes data while {service} is adopted")]
     AdoptionDeletes { step: String, service: ServiceName },
     #[error("the canary `{step}` does not soak")]

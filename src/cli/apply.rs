@@ -72,7 +72,13 @@ impl ApplyCommand {
     fn new(mut args: Esapply) -> Self {
         let (mut hold_reason, mut confirmed_name) = (None, None);
         let requested = match args.command.take() {
-            None | Some(EsapplyCommand::Run(_) | EsapplyCommand::Maintain(_) | EsapplyCommand::Tool(_)) => None,
+            None
+            | Some(
+                EsapplyCommand::Run(_)
+                | EsapplyCommand::Maintain(_)
+                | EsapplyCommand::Tool(_)
+                | EsapplyCommand::Restore(_),
+            ) => None,
             Some(EsapplyCommand::Restart(targets)) => Some((Request::Restart { since: 0 }, targets)),
             Some(EsapplyCommand::Reload(targets)) => Some((Request::Reload, targets)),
             Some(EsapplyCommand::Start(targets)) => Some((Request::Start, targets)),

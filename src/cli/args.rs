@@ -232,6 +232,9 @@ pub enum EsapplyCommand {
     /// Run one of the vendor's tools on a host of a service, with its addresses, TLS and login; or list the tools.
     #[command(after_help = examples::TOOL)]
     Tool(super::tool::ToolFlags),
+    /// List the snapshots of a service, or restore indices from one and wait until they serve.
+    #[command(after_help = examples::RESTORE)]
+    Restore(super::restore::RestoreFlags),
 }
 
 /// The two programs.

@@ -219,6 +219,17 @@ Examples:
   esapply tool SERVICE topics --list   run one; everything after its name goes to the tool
   esapply tool ROLE@node2 cli          run it beside this instance";
 
+/// `esapply restore`.
+pub(super) const RESTORE: &str = "\
+Exit codes: 0 listed or restored, 1 error, 3 no host could be reached, 4 no instance runs.
+
+Examples:
+  esapply restore                                    list the snapshots
+  esapply restore --from SNAPSHOT                    list the indices of one
+  esapply restore orders --from SNAPSHOT             bring back a deleted index
+  esapply restore orders --from SNAPSHOT --as old    restore it beside the one that exists
+  esapply restore orders --from SNAPSHOT --replace   replace the one that exists";
+
 /// `esplan logs`.
 pub(super) const LOGS: &str = "\
 Exit codes: 0 shown, 1 error, 3 a host or a file could not be read; the others are shown.

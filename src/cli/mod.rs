@@ -52,6 +52,7 @@ mod planning;
 mod private_files;
 mod readings;
 mod recover;
+mod restore;
 mod run_view;
 mod saved;
 mod secrets;
@@ -129,6 +130,7 @@ pub fn esapply() -> Exit {
         match &args.command {
             Some(EsapplyCommand::Run(flags)) => job::run(&args.common, flags, &terminal).await,
             Some(EsapplyCommand::Tool(flags)) => tool::run(&args.common, flags, &terminal).await,
+            Some(EsapplyCommand::Restore(flags)) => restore::run(&args.common, flags, &terminal).await,
             Some(EsapplyCommand::Maintain(flags)) => maintain::run(&args.common, flags, &terminal).await,
             _ => apply::converge(args, &terminal).await,
         }

@@ -43,8 +43,20 @@ pub(crate) async fn run(common: &CommonFlags, flags: &ToolFlags, terminal: &Term
         terminal.print(&tools.list());
         return Ok(Exit::Done);
     };
+    run_named(common, &platform, &tools, wanted, arguments, terminal).await
+}
+
+/// Runs one of the tools with further arguments, and records that in a journal.
+pub(super) async fn run_named(
+    common: &CommonFlags,
+    platform: &Platform,
+    tools: &tool_choice::ServiceTools<'_>,
+    wanted: &str,
+    arguments: &[String],
+    terminal: &Terminal,
+) -> Result<Exit, CliError> {
     let (name, spec) = tools.named(wanted)?;
-    let connections = planning::connect(common, &platform)?;
+    let connections = planning::connect(common, platform)?;
     let instance = tools.instance_for(name, spec, &connections, terminal).await?;
     let mut tool = instance.tool(name, spec, &platform.secrets).map_err(CliError::new)?;
     let digest = Digest::of_parts(tool.command.iter().map(String::as_bytes));
@@ -56,7 +68,7 @@ pub(crate) async fn run(common: &CommonFlags, flags: &ToolFlags, terminal: &Term
         .ok_or_else(|| CliError::new(format!("{host}: there is no connection")))?;
     let claim = claim();
     let journal = JobJournal { machine, host: Arc::new(host.clone()), run: run_name(&claim) + TOOL_RUN_ENDING };
-    journal.record(header(&platform, claim, digest)).await?;
+    journal.record(header(platform, claim, digest)).await?;
     run_recorded(&journal, instance, &tool, terminal).await
 }
 

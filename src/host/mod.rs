@@ -27,7 +27,7 @@ pub use work::{AwaitedWork, WorkLeft, WorkPieces};
 use crate::desired::{DesiredHost, DesiredJob, DesiredTool, Instance};
 use crate::history::JournalText;
 use crate::inventory::{DiskUse, FoundProcess, HostObservation, ValueReading, Verdict};
-use crate::model::{Digest, HostName, InstanceId, Name, RoleId, ServiceName, Version};
+use crate::model::{BackupStage, Digest, HostName, InstanceId, Name, RoleId, ServiceName, Version};
 use crate::plan::GateKind;
 use async_trait::async_trait;
 use std::collections::BTreeSet;
@@ -204,6 +204,8 @@ pub enum Question {
     SafeTogether { instances: Vec<InstanceId>, rule: Name },
     /// Whether a rule holds that a phase needs before it begins, with the instances that are up.
     Before { service: ServiceName, phase: Name, rule: Name, members: Vec<InstanceId> },
+    /// Whether a stage of a backup is done. `started`, in seconds since 1970, names the backup.
+    Backup { service: ServiceName, stage: BackupStage, started: u64 },
     /// Whether the instance goes last (the leader).
     GoesLast(InstanceId),
     /// Whether a new connection to the instance shows the certificate with this digest.

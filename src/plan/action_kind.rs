@@ -70,6 +70,7 @@ kinds! {
     Healthy = "healthy";
     Converged = "converged";
     Before = "before";
+    Backup = "back up";
     Describe = "describe";
     Collect = "collect";
     Purge = "purge";
@@ -164,6 +165,7 @@ impl StepKind {
             Self::Undo { .. } => ActionKind::Undo,
             Self::Repair { .. } => ActionKind::Repair,
             Self::Before { .. } => ActionKind::Before,
+            Self::Backup { .. } => ActionKind::Backup,
             Self::Describe { .. } => ActionKind::Describe,
             Self::Collect { .. } => ActionKind::Collect,
             Self::Purge { .. } => ActionKind::Purge,

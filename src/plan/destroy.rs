@@ -8,7 +8,7 @@ use super::parts::PlanParts;
 use super::safety::Safety;
 use super::sequence::{Sequence, StepDraft};
 use super::{
-    Action, Members, Note, Plan, PlanInput, PlanReport, Reason, Refusal, Roll, StepKind, Wave, WhyStays,
+    Action, Members, Note, Plan, PlanInput, PlanReport, Reason, Refusal, Roll, StepKind, Wave, WhyStays, backups,
     platform_rules, roll,
 };
 use crate::desired::{DesiredHost, Instance};
@@ -24,6 +24,7 @@ pub(super) fn plan(input: &PlanInput<'_>, purge_data: bool) -> (Plan, PlanReport
     for host in input.platform.hosts.keys().filter(|host| !input.options.without.contains(*host)) {
         platform_rules::refuse_unobserved(input, host, &mut safety);
     }
+    backups::refuse_deletable_folders(input, &mut safety);
     let hosts: Vec<DoomedHost<'_>> =
         input.platform.hosts.values().filter_map(|host| DoomedHost::of(input, host, purge_data)).collect();
     let mut sequence = Sequence::default();

@@ -24,6 +24,7 @@ fn lists(step: &mut Step) -> Vec<&mut Members> {
         | StepKind::Retire { .. }
         | StepKind::Undo { .. }
         | StepKind::Repair { .. }
+        | StepKind::Backup { .. }
         | StepKind::Purge { .. }
         | StepKind::BeginDestroy { .. }
         | StepKind::CancelDestroy { .. }

@@ -10,6 +10,7 @@ mod action_kind;
 mod adoptions;
 mod after_rollout;
 mod all_rounds;
+mod backups;
 mod budget;
 mod certificate_rules;
 mod certificates;

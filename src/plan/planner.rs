@@ -5,8 +5,8 @@ use super::known::Known;
 use super::parts::PlanParts;
 use super::safety::Safety;
 use super::{
-    Note, Plan, PlanInput, PlanReport, Refusal, host_requirements, notes, objections, overrides, platform_rules,
-    predict, round_steps, settings, stop_rules,
+    Note, Plan, PlanInput, PlanReport, Refusal, backups, host_requirements, notes, objections, overrides,
+    platform_rules, predict, round_steps, settings, stop_rules,
 };
 use crate::diff::rounds;
 use crate::model::ServiceName;
@@ -52,7 +52,11 @@ pub(super) fn converge(input: &PlanInput<'_>, mut safety: Safety) -> (Plan, Plan
     }
 
     // What is stopped and started is known only now.
-    let steps = all_rounds.finish(input, &changes, &mut safety);
+    let mut steps = all_rounds.finish(input, &changes, &mut safety);
+    backups::add(input, &mut steps, &mut safety);
+    if input.options.request.is_none() {
+        backups::refuse_deletable_folders(input, &mut safety);
+    }
     stop_rules::judge(input, &fully_up, &steps, &mut safety);
     stop_rules::judge_phases(input, &fully_up, &steps, &mut safety);
     let needs = host_requirements::requirement_checks(input);

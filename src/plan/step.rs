@@ -156,6 +156,13 @@ pub enum StepKind {
         #[cfg_attr(test, schemars(with = "u64"))]
         within: Duration,
     },
+    /// Takes a backup of a service, and waits until it is whole.
+    Backup {
+        service: ServiceName,
+        #[serde(with = "millis")]
+        #[cfg_attr(test, schemars(with = "u64"))]
+        within: Duration,
+    },
     /// Writes the platform's description: the files that it is made from.
     Describe { host: HostName },
     /// Removes generations, software and artifacts that nothing uses.
@@ -226,6 +233,7 @@ impl StepKind {
             | Self::Roll(_)
             | Self::PickNext { .. }
             | Self::Gate { .. }
+            | Self::Backup { .. }
             | Self::Before { .. } => None,
         }
     }
@@ -244,6 +252,7 @@ impl StepKind {
             Self::Undo { service, .. }
             | Self::Repair { service, .. }
             | Self::Gate { service, .. }
+            | Self::Backup { service, .. }
             | Self::Before { service, .. } => Some(service),
             Self::Prepare { .. }
             | Self::Fetch { .. }
@@ -285,6 +294,7 @@ impl StepKind {
             | Self::Roll(_)
             | Self::PickNext { .. }
             | Self::Gate { .. }
+            | Self::Backup { .. }
             | Self::Before { .. }
             | Self::Purge { .. }
             | Self::BeginDestroy { .. }

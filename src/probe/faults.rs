@@ -95,7 +95,7 @@ pub(super) async fn describe(rule: &FaultRule, scope: &ProbeScope<'_>) -> Result
 /// What has the fault. Nothing has it if `condition` is false for the answer to `when`.
 async fn counts(rule: &FaultRule, condition: Option<&Expr>, scope: &ProbeScope<'_>) -> Result<FaultCounts, String> {
     let unreadable = |why: String| printable(&format!("the fault `{}` can't be read: {why}", rule.name), REASON);
-    if !scope.has_member_for(&rule.find.probe) {
+    if !can_have(rule, scope).map_err(unreadable)? || !scope.has_member_for(&rule.find.probe) {
         return Ok(FaultCounts::new());
     }
     if let Some(when) = &rule.when {
@@ -109,6 +109,13 @@ async fn counts(rule: &FaultRule, condition: Option<&Expr>, scope: &ProbeScope<'
     let rows = ask(&rule.find, scope).await.map_err(unreadable)?;
     let counts = rows.as_array().and_then(|rows| rows.iter().map(key_and_count).collect());
     counts.ok_or_else(|| unreadable("`find` must give a list of texts, or of pairs of a text and a count".to_owned()))
+}
+
+/// A member may still run with other parameters, and the declared ones count.
+fn can_have(rule: &FaultRule, scope: &ProbeScope<'_>) -> Result<bool, String> {
+    let Some(Expr(condition)) = &rule.condition else { return Ok(true) };
+    let declared = scope.members.iter().find_map(|member| scope.platform.declared.get(&member.id));
+    declared.map_or(Ok(false), |member| member.context.eval_bool(condition).map_err(|error| error.to_string()))
 }
 
 fn key_and_count(row: &Value) -> Option<(String, u64)> {

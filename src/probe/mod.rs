@@ -9,6 +9,7 @@
 //! and the verdict shows it.
 
 mod answer;
+mod backup;
 mod clauses;
 mod client_identity;
 mod collect;

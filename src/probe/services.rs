@@ -249,6 +249,7 @@ impl Services for Prober {
             Question::Safe { instance, rule } => look.safe(std::slice::from_ref(instance), rule).await,
             Question::SafeTogether { instances, rule } => look.safe(instances, rule).await,
             Question::Before { service, phase, rule, members } => look.before(service, phase, rule, members).await,
+            Question::Backup { service, stage, started } => look.backup(service, *stage, *started).await,
             Question::GoesLast(id) => look.goes_last(id).await,
             Question::Presents { instance, certificate } => look.presents(instance, *certificate).await,
         };

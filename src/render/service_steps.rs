@@ -16,6 +16,10 @@ pub(super) fn group(step: &Step) -> Option<StepGroup<'_>> {
         StepKind::PickNext { candidates, budget, take, .. } => pick_next(step, candidates, *budget, *take),
         StepKind::Gate { service, gate, members, within } => wait_until(service, *gate, members.len(), *within),
         StepKind::Before { service, rules, within, .. } => check_rules(service, rules, *within),
+        StepKind::Backup { service, within } => {
+            let note = format!("before its point of no return; it must be whole within {}", words::duration(*within));
+            StepGroup::without_instances(GroupKind::Backup, format!("back up {service}"), Some(service), note)
+        }
         StepKind::Purge { host, role } => {
             let head = format!("delete the data of {role} on {host}");
             let note = "named by --purge; deleted data can't be restored".to_owned();

@@ -29,6 +29,7 @@ pub(super) const fn is_staged(kind: &StepKind) -> bool {
         | StepKind::Roll(_)
         | StepKind::PickNext { .. }
         | StepKind::Gate { .. }
+        | StepKind::Backup { .. }
         | StepKind::Before { .. } => false,
     }
 }

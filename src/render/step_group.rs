@@ -48,6 +48,8 @@ pub(super) enum GroupKind {
     Gate(GateKind),
     /// Checks the rules that must hold before a phase begins.
     Before,
+    /// Takes a backup of a service.
+    Backup,
     /// Restores or repairs a setting of a service.
     Setting,
     /// Stops unused supervisors.

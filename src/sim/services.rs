@@ -6,7 +6,7 @@ use super::placement::{PLACEMENT_RULE, keeps_enough_copies};
 use super::trace::Effect;
 use crate::host::{AwaitedWork, HookTime, Question, Services, SilenceRequest, WorkLeft};
 use crate::inventory::Verdict;
-use crate::model::{InstanceId, Name, ServiceName};
+use crate::model::{BackupSection, BackupStage, InstanceId, Name, ServiceName};
 use async_trait::async_trait;
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -69,6 +69,12 @@ impl Services for SimServices {
                 verdict(instances.iter().try_for_each(|instance| world.safe_to_stop(instance)))
             }
             Question::Before { service, members, .. } => verdict(world.may_begin(service, members)),
+            Question::Backup { stage: BackupStage::Whole, .. }
+                if world.faults.never_safe.iter().any(|rule| rule.as_str() == BackupSection::NAME) =>
+            {
+                verdict(Err("the backup is partial".to_owned()))
+            }
+            Question::Backup { .. } => verdict(Ok(())),
             Question::GoesLast(id) if world.leaders().contains(id) => verdict(Ok(())),
             Question::GoesLast(id) => verdict(Err(format!("{id} does not lead"))),
             Question::Presents { instance, certificate } => verdict(world.presents(instance, *certificate)),

@@ -19,6 +19,7 @@ mod apply;
 mod arm_archives;
 mod artifact;
 mod authoring;
+mod backups;
 mod bad;
 mod by_version;
 mod certificates;

@@ -1,7 +1,7 @@
 //! The nodes of a case that say what must be true.
 
 use super::scope::{CaseScope, literals, target, values_of};
-use crate::config::module::WaitKind;
+use crate::config::module::{BackupStage, WaitKind};
 use crate::config::read::{
     Node, Part, arg, child, either, kinds_of, later, name, node, of, one_of, parts, prop, span, text,
 };
@@ -69,6 +69,8 @@ pub enum Expected {
     Rule(Name, ExpectedVerdict),
     /// A rule of `safe-to-stop`, for the instance together with these others.
     RuleTogether(Name, Vec<Spanned<String>>, ExpectedVerdict),
+    /// A probe of `backup`, and what its request has.
+    Backup(BackupStage, ExpectedVerdict, ExpectedText),
     /// The message of a fault; `None` if nothing must have it.
     Fault(Name, Option<ExpectedText>),
     /// Whether the instance changes last.
@@ -190,6 +192,7 @@ pub(super) fn expectations() -> Part<Vec<Expectation>, CaseScope> {
         of_instance("rule", rule)
             .about("The verdict of a rule of `safe-to-stop`, `drain` or a phase, of a step of `upgrade`, or of a named `refuse` or `warn`."),
         of_instance("fault", fault()).about("What has a fault, and why."),
+        of_instance("backup", backup()).about("A probe of `backup`, with `value` 1767225600. The block describes the request."),
         of_instance("last", holds().map(Expected::Leads)).about("Whether the instance changes last."),
         of_instance("reads", reads).about("The value that a setting is read as."),
         of_instance("writes", writes).about("Writes a setting. The block describes the request."),
@@ -213,6 +216,16 @@ fn fault() -> Part<Expected, CaseScope> {
         }),
         text = ExpectedText::parts(),
         => Expected::Fault(fault, found.then_some(text))
+    }
+}
+
+fn backup() -> Part<Expected, CaseScope> {
+    parts! {
+        /// The probe.
+        stage = arg("PROBE", one_of(&BackupStage::WORDS)).needed(),
+        verdict = verdict(),
+        request = ExpectedText::parts(),
+        => Expected::Backup(stage, verdict, request)
     }
 }
 

@@ -37,6 +37,7 @@ mod scheduler;
 mod schedules;
 mod secrets;
 mod selectors;
+mod shared_nodes;
 mod ssh;
 mod supervisor;
 mod tls;

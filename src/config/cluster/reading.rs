@@ -13,7 +13,9 @@ use super::roles::{self, RoleDraft, roles_section};
 use super::rollout::rollout_section;
 use super::secrets::secrets_section;
 use super::versions::{self, versions_section};
-use super::{allow, attached, brings, checks, compat, default_versions, given, merge, metrics, scheduler};
+use super::{
+    allow, attached, brings, checks, compat, default_versions, given, merge, metrics, scheduler, shared_nodes,
+};
 use crate::config::Files;
 use crate::config::module::Module;
 use crate::config::module::library::{self, Library, ModuleFile};
@@ -133,6 +135,7 @@ pub(crate) fn read_cluster(
         draft.finish(&scope, &hosts, &names)
     };
     let mut roles: Vec<Role> = drafts.into_iter().map(finish).collect();
+    shared_nodes::share(&mut roles, &library, cx);
     scheduler::add_scheduler(&mut roles, &mut library, cx, sources);
     brings::add_brought_roles(&mut roles, &mut library, cx, sources);
     metrics::add_exporters(&mut roles, &mut library, cx, sources);

@@ -10,10 +10,11 @@ use crate::config::module::library::Library;
 use crate::config::module::{DefaultSchedule, Module};
 use crate::config::read::Cx;
 use crate::config::read::report::{duplicate, no_module};
-use crate::diag::{Sources, Span, Spanned};
+use crate::diag::{Code, Diag, Sources, Span, Spanned};
 use crate::expr::Context;
 use crate::primitives::{ModuleName, Name};
 use indexmap::IndexMap;
+use std::time::Duration;
 
 /// The module that runs scheduled jobs. Its role needs no declaration; one that is declared sets its parameters.
 const SCHEDULER: &str = "scheduler";
@@ -35,10 +36,27 @@ fn add_default_schedules(role: &mut Role, module: &Module, cx: &Cx) {
         let Some(default) = &job.schedule else { continue };
         let is_declared = role.schedules.iter().any(|schedule| schedule.job.value == *name);
         if !is_declared && applies(default, role, module, cx) {
-            let (job, times) = (Spanned::new(name.clone(), role.span), ScheduleTimes::Every(default.every));
-            role.schedules.push(JobSchedule { job, times, start_within: default.every, span: role.span });
+            let every = chosen_interval(name, default, role, module, cx).unwrap_or(default.every);
+            let (job, times) = (Spanned::new(name.clone(), role.span), ScheduleTimes::Every(every));
+            role.schedules.push(JobSchedule { job, times, start_within: every, span: role.span });
         }
     }
+}
+
+/// The interval that the parameters of the role give a schedule.
+fn chosen_interval(job: &Name, schedule: &DefaultSchedule, role: &Role, module: &Module, cx: &Cx) -> Option<Duration> {
+    let interval = schedule.interval.as_ref()?;
+    let context = Context::new(&template_params(&params_of(role, None, module)).into());
+    let millis = match context.eval(&interval.0) {
+        Ok(value) if value.is_null() => return None,
+        Ok(value) => value.as_u64().filter(|millis| *millis > 0 && millis.is_multiple_of(1000)),
+        Err(error) => return cx.fail(unevaluable(interval, &error, format!("for `{}`", role.id))),
+    };
+    millis.map(Duration::from_millis).or_else(|| {
+        let message = format!("the interval of the job `{job}` must have whole seconds, 1 or more");
+        let diag = Diag::at(Code::WrongType, role.span, message).label("this role sets it");
+        cx.fail(diag.help("write, for example, \"10m\""))
+    })
 }
 
 /// Whether a schedule is needed on some host of the role.

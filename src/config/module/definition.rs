@@ -2,6 +2,7 @@
 
 use super::adopt::Recognition;
 use super::artifact::{Artifact, Plugins};
+use super::backup::BackupSection;
 use super::brings::{BroughtRole, has_one_place};
 use super::client::ClientSpec;
 use super::connection::Connection;
@@ -185,6 +186,8 @@ node! {
         overrides: Overrides = child("overrides", Overrides::parts()).or_empty(),
         /// Changes of a running service that delete data, or are refused for what they do to it.
         consequences: Vec<ConsequenceRule> = child("consequences", consequence_rules()).or_empty(),
+        /// How the service is backed up before a step without a way back.
+        backup: Option<BackupSection> = child("backup", BackupSection::parts()).optional(),
         /// Lines for the service in `esplan status`.
         "status" {
             /// A line.

@@ -15,6 +15,8 @@ node! {
     pub struct FaultRule in Scope {
         /// Its name. Warnings and waivers have `MODULE.NAME`.
         name: Name = arg("NAME", name()).called("the fault's name").needed(),
+        /// Whether the service can have it, over an instance's names. Otherwise no request is sent.
+        condition: Option<Expr> = prop("if", expr(&[])).optional("always"),
         /// What is wrong. The first keys follow it in the message.
         says: String = prop("says", text()).needed(),
         /// What to do about it.

@@ -70,6 +70,8 @@ node! {
     pub struct DefaultSchedule in Scope {
         /// The interval, in whole seconds; it begins at midnight UTC.
         every: Duration = prop("every", interval()).needed(),
+        /// Over the parameters of the role: a duration that takes the place of `every`, or `none`.
+        interval: Option<Expr> = prop("interval", over_params()).optional("`every`"),
         /// Over the parameters of the role. It should not hold where the role lacks the job.
         when: Option<Expr> = prop("when", over_params()).optional("always"),
     }

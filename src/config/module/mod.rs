@@ -3,6 +3,7 @@
 mod adopt;
 mod adopt_installation;
 mod artifact;
+mod backup;
 mod brings;
 mod certificate_params;
 mod client;
@@ -65,6 +66,7 @@ pub use adopt_installation::{
     AdoptionTodo, CertificateSetting, CertificateSettings, JavaOptions, Overriding, PluginPlace,
 };
 pub use artifact::{Artifact, ArtifactSource, Plugins, SoftwarePart, SourceKind};
+pub use backup::{BackupSection, BackupStage};
 pub use brings::BroughtRole;
 pub use certificate_params::IdentityParams;
 pub use client::{ClientAccounts, ClientSpec};

@@ -110,6 +110,8 @@ pub struct NamedNodes {
     pub props: IndexMap<Name, Param>,
     /// Whether they take settings of the service as further properties. Each has a dot in its name.
     pub settings: bool,
+    /// Whether the nodes of one role count for all roles of its service.
+    pub shared: bool,
 }
 
 impl NamedNodes {
@@ -119,4 +121,6 @@ impl NamedNodes {
     pub const PORT: &str = "port";
     /// Its further settings.
     pub const SETTINGS: &str = "settings";
+    /// Of a shared node: whether the role itself declares it.
+    pub const DECLARED_HERE: &str = "declared_here";
 }

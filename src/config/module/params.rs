@@ -51,6 +51,8 @@ node! {
         doc: String = prop("doc", text()).or_empty("none"),
         /// Nodes of type `named` also take settings of the service as properties; each has a dot in its name.
         settings: bool = flag("settings"),
+        /// A node of type `named` counts for all roles of its service. Its `declared_here` is true in the role that has it.
+        shared: bool = flag("shared"),
         /// A property of the nodes of type `named`. It takes what a parameter takes.
         properties: IndexMap<Name, Param> = properties,
     }
@@ -66,6 +68,7 @@ const PROPERTIES_OF_TYPES: &[(&str, &[&str])] = &[
     ("node", &["port"]),
     ("tls-node", &["port"]),
     ("settings", &["named"]),
+    ("shared", &["named"]),
 ];
 
 fn param(properties: Part<IndexMap<Name, Param>, ()>) -> Part<Param, ()> {
@@ -92,7 +95,9 @@ impl ParamNode {
             "int" => ParamType::Int { min: self.min, max: self.max },
             "list" => ParamType::List(self.words),
             "map" => ParamType::Map,
-            "named" => ParamType::Named(NamedNodes { props: self.properties, settings: self.settings }),
+            "named" => {
+                ParamType::Named(NamedNodes { props: self.properties, settings: self.settings, shared: self.shared })
+            }
             "path" => ParamType::Path,
             "port" => ParamType::Port,
             "secret" => ParamType::Secret,

@@ -61,7 +61,7 @@ impl Use {
     pub(super) const REASON: Self = Self { sent: &["row", "value"], judged: names::ANSWER };
     pub(super) const SILENCE: Self = Self { sent: names::SILENCE, judged: names::ANSWER };
     pub(super) const STUCK: Self = Self { sent: names::LEFT, judged: names::STUCK };
-    pub(super) const WRITE: Self = Self { sent: &["value"], judged: names::VALUE };
+    pub(super) const WRITE: Self = Self { sent: &["value", "now"], judged: names::VALUE };
 }
 
 /// The kinds of probes. `extend` adds the properties that they have in one place.

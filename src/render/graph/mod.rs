@@ -185,7 +185,7 @@ fn mark(number: usize, entry: &StepGroup<'_>, several: bool) -> GraphMark {
         }
         GroupKind::Gate(GateKind::Healthy) => (GATE, "gate: healthy".to_owned()),
         GroupKind::Gate(GateKind::Converged) => (GATE, "gate: final state".to_owned()),
-        GroupKind::Before => (GATE, entry.head.clone()),
+        GroupKind::Before | GroupKind::Backup => (GATE, entry.head.clone()),
         GroupKind::Setting => ("setting", entry.head.clone()),
         GroupKind::Retire | GroupKind::Purge => ("rest", entry.head.clone()),
     };

@@ -30,6 +30,7 @@ impl ListedStep {
         let (kind, wave) = match entry.kind {
             GroupKind::Roll(wave) => (wave_style(wave), wave_name(wave)),
             GroupKind::Gate(GateKind::Healthy | GateKind::Converged) | GroupKind::Before => ("gate", "gate"),
+            GroupKind::Backup => ("gate", "back up"),
             GroupKind::Setting => ("setting", "setting"),
             GroupKind::Retire => ("retire", "retire"),
             GroupKind::Purge => ("retire", "purge"),

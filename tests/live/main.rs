@@ -17,6 +17,7 @@ mod advertised;
 mod alerts;
 mod arm;
 mod artifact;
+mod backup;
 mod beats;
 mod by_hand;
 mod canary;

@@ -39,6 +39,7 @@ mod groups;
 mod held;
 mod hostile;
 mod import;
+mod indexing;
 mod installs;
 mod journals;
 mod judged;

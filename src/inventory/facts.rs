@@ -100,7 +100,7 @@ pub enum CLibrary {
 const NET_RAW: u32 = 13;
 
 /// Shell functions that look up the facts.
-const NEED_FUNCTIONS: &str = include_str!("needs.sh");
+pub(super) const NEED_FUNCTIONS: &str = include_str!("needs.sh");
 
 /// Calls that look for the files of the module's `find` in the data folder. The shell expands the patterns, so they are
 /// not quoted: the reader of the module has checked them.
@@ -137,7 +137,7 @@ pub(super) fn calls(host: &DesiredHost, instances: &[Arc<Instance>]) -> String {
     for needs in instances.iter().map(|instance| &instance.requirements[..]).chain([host.supervisor_requirements()]) {
         kinds.extend(needs.iter().map(|need| &need.kind));
     }
-    let mut calls = format!("{NEED_FUNCTIONS}say '[needs]'\nneed_processor\n");
+    let mut calls = String::from("say '[needs]'\nneed_processor\n");
     let mut call = |words: &[&str]| calls.push_str(&line(words));
     if host.software.values().any(|software| may_need_glibc(software)) {
         call(&["need_c_library"]);

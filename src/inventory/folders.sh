@@ -90,7 +90,7 @@ each_entry() {
     for entry in * .[!.]* bin/* bin/.[!.]* conf/* conf/.[!.]* data/* data/.[!.]* install/* install/.[!.]* log/* log/.[!.]* \
         run/* run/.[!.]* software/* software/.[!.]*; do
         [ -e "$entry" ] || [ -L "$entry" ] || continue
-        name=${entry##*/} kind=other
+        name=${entry#*/} kind=other
         case $entry in
             lost+found | run/destroy) continue ;;
             bin | conf | install | software) is_empty "$entry" && kind=files || continue ;;

@@ -4,15 +4,16 @@ use super::answer::{BadAnswer, sections};
 use super::instances::{HostRecords, process};
 use super::parse::machine;
 use super::{HostObservation, ProcessObservation};
-use crate::model::{RoleId, sh_quote};
+use crate::model::{RoleId, script_with_functions, sh_quote};
 
 /// The script that looks at the process of one role below a prefix.
 pub fn life_request(prefix: &str, role: &RoleId) -> String {
-    let (functions, prefix, role) = (super::OBSERVE_FUNCTIONS, sh_quote(prefix), sh_quote(role.as_str()));
-    format!(
-        "{functions}say '[observation 1]'\nmachine ''\nsay '[instances]'\nrole={role}\n\
+    let (prefix, role) = (sh_quote(prefix), sh_quote(role.as_str()));
+    let calls = format!(
+        "say '[observation 1]'\nmachine ''\nsay '[instances]'\nrole={role}\n\
          if cd {prefix} 2>/dev/null; then process; fi\nsay '[end]'\nflush\n"
-    )
+    );
+    script_with_functions(super::OBSERVE_FUNCTIONS, &calls)
 }
 
 /// Reads the answer to [`life_request`]. It does not say whether the process is supervised.

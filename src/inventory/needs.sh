@@ -27,8 +27,16 @@ need_kept() {
         esac
     done <"$1"
 }
-# need_processor: /proc/sys/kernel/arch would save a process, but is wrong under emulation.
+# need_processor: the kernel's file saves a process, but is wrong under emulation. So it counts only if it names the
+# processor of the only loader.
 need_processor() {
+    told=
+    for file in /lib64/ld-linux-x86-64.so.2 /lib/ld-linux-aarch64.so.1; do [ ! -e "$file" ] || told=$told$file; done
+    { IFS= read -r value || :; } 2>/dev/null </proc/sys/kernel/arch || value=
+    case $value:$told in
+    x86_64:/lib64/ld-linux-x86-64.so.2) say 'processor x86_64' && return 0 ;;
+    aarch64:/lib/ld-linux-aarch64.so.1) say 'processor aarch64' && return 0 ;;
+    esac
     told=$(uname -m 2>/dev/null) || :
     case $told in '' | *[!a-z0-9_]*) ;; *) say "processor $told" ;; esac
 }

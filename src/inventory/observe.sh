@@ -155,8 +155,11 @@ process() {
     [ -r "/proc/$pid/stat" ] || return 0
     line=
     while IFS= read -r part; do line="$line $part"; done 2>/dev/null <"/proc/$pid/stat"
-    # The second field is the program's name in parentheses, which may contain any character.
-    say "kernel $role ${line##*)}"
+    # The second field is the program's name in parentheses, which may contain any character. Shells are slow to remove
+    # the longest beginning.
+    line=${line#*)}
+    case $line in *')'*) line=${line##*)} ;; esac
+    say "kernel $role $line"
     lives="$lives $role"
     [ "$systemd" ] || return 0
     # The control group of systemd; other hierarchies have the names of controllers.
@@ -317,7 +320,7 @@ files() {
     # GNU's find does everything itself; others reject these options at once.
     found=$(
         if [ "$touched" ]; then untouched=; else for name in $names; do set -- "$@" "software/$name" "software/$name.manifest"; done; fi
-        find "$@" \( -path './*' -o -path '/./*' \) -prune -printf 'stat %U %s %TY-%Tm-%Td %TT %p\n' \
+        exec find "$@" \( -path './*' -o -path '/./*' \) -prune -printf 'stat %U %s %TY-%Tm-%Td %TT %p\n' \
             -o -path 'software/*' \( $untouched -true \) \
             -o -type f -size -8192 ! -path '*[![:print:]]*' ! -path '*\\*' -printf 'mode %m %s %p\n' -exec sha256sum {} + 2>/dev/null
     ) || {

@@ -4,8 +4,7 @@ use super::extract::{ExtractRules, files_of_rules};
 use super::folders::{below, folders, temporary_names};
 use super::{facts, strangers};
 use crate::desired::{DesiredHost, FilePlace, Instance, UNIT_FOLDER};
-use crate::model::{OnChange, Value, sh_quote};
-use std::fmt::Write as _;
+use crate::model::{OnChange, Value, script_with_functions, sh_quote};
 use std::sync::Arc;
 
 /// Shell functions that observe a host; a request adds the calls. Manifests of software are made with the same
@@ -30,7 +29,7 @@ pub struct BadPath {
 /// # Errors
 /// When the path of a declared file has characters that an answer can't contain.
 pub fn request(host: &DesiredHost, instances: &[Arc<Instance>], verify: bool) -> Result<String, BadPath> {
-    let mut script = String::from(OBSERVE_FUNCTIONS);
+    let mut script = String::new();
     let mut call = |words: &[&str]| -> Result<(), BadPath> {
         for (index, word) in words.iter().enumerate() {
             if index > 0 && word.bytes().any(|byte| !matches!(byte, b' '..=b'~') || byte == b'\\') {
@@ -171,13 +170,10 @@ fn complete(host: &DesiredHost, instances: &[Arc<Instance>], calls: &str, machin
     let accounts: Vec<String> = of_roles.map(|run_as| format!("account {}\n", sh_quote(&run_as.to_string()))).collect();
     let (accounts, supervisor) = (accounts.concat(), host.supervisord());
     let (pidfile, config) = (sh_quote(&supervisor.pidfile), sh_quote(&supervisor.config));
-    let (functions, calls) = calls.split_at(OBSERVE_FUNCTIONS.len());
-    let mut script = String::from(functions);
-    _ = write!(
-        script,
+    let calls = format!(
         "say '[observation 1]'\nmachine {user}\n{accounts}place {prefix}\n\
          if cd {prefix} 2>/dev/null; then\n{calls}supervisor {pidfile} {config}\n\
          elif [ -e {prefix} ]; then say '[blocked]'\nfi\n{machine_calls}say '[end]'\nflush\n"
     );
-    script
+    script_with_functions(&[OBSERVE_FUNCTIONS, facts::NEED_FUNCTIONS].concat(), &calls)
 }

@@ -6,9 +6,11 @@
 mod bundle;
 mod quote;
 mod secret;
+mod shell_functions;
 
 pub use crate::config::{cases::*, cluster::*, module::*};
 pub use crate::primitives::*;
 pub use bundle::{Bundle, Contents};
 pub use quote::sh_quote;
 pub use secret::{Hidden, Secret, slow};
+pub use shell_functions::script_with_functions;

@@ -25,7 +25,10 @@ whole() {
     die "the transfer ended in the middle; nothing was changed"
 }
 
-is_root() { [ "$(id -u)" = 0 ]; }
+is_root() {
+    while read -r field _ effective_uid _; do [ "$field" != Uid: ] || break; done </proc/self/status
+    [ "$effective_uid" = 0 ]
+}
 
 # make_outside PATH: makes a folder outside the prefix with its missing parents, and marks each, so that a destruction of
 # the platform may delete them
@@ -290,7 +293,7 @@ append() {
 # reloaded ROLE: records that the running process has the current generation
 reloaded() {
     now=$(readlink "conf/$1/current") || return 0
-    [ -r "run/$1.reloaded" ] && [ "$(cat "run/$1.reloaded")" = "$now" ] && return 0
+    [ -r "run/$1.reloaded" ] && IFS= read -r last <"run/$1.reloaded" && [ "$last" = "$now" ] && return 0
     printf '%s\n' "$now" >"run/.tmp-$1.reloaded"
     mv -f -- "run/.tmp-$1.reloaded" "run/$1.reloaded"
 }
@@ -307,7 +310,9 @@ is_recorded() {
     [ "$boot" = "$booted" ] && [ -r "/proc/$pid/stat" ] || return 1
     while IFS= read -r part; do line="$line $part"; done 2>/dev/null <"/proc/$pid/stat"
     [ -n "$line" ] || return 1
-    set -- ${line##*)}
+    line=${line#*)}
+    case $line in *')'*) line=${line##*)} ;; esac
+    set -- $line
     case $1 in Z | X) return 1 ;; esac
     shift 19
     [ "$1" = "$start" ]

@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::io::{AsyncBufReadExt as _, AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _, BufReader};
 use tokio::sync::{oneshot, watch};
-use tokio::time::{interval, sleep, timeout};
+use tokio::time::{Instant, interval_at, sleep, timeout};
 
 /// Interval of our heartbeats. Each starts two programs on every locked host, for the whole run.
 const BEAT_EVERY: Duration = Duration::from_secs(10);
@@ -56,7 +56,8 @@ if ! flock -n 9; then
     echo
     exit 0
 fi
-last=$(head -c 4096 lock.last 2>/dev/null 9>&- | tr '\n' ' ')
+last=
+{ IFS= read -r last || :; } 2>/dev/null <lock.last
 # Not by the shell itself: not every shell says that a disk is full.
 said=$( { printf '%s\n' "$claim" | tee .tmp-lock.owner >.tmp-lock.last &&
     mv -f .tmp-lock.owner lock.owner && mv -f .tmp-lock.last lock.last; } 2>&1 9>&-) || failed 'the claim can not be written'
@@ -212,7 +213,7 @@ async fn beat(taken: Taken) {
         while matches!(timeout(SILENCE, lines.read(&mut answer)).await, Ok(Ok(count)) if count > 0) {}
     };
     let speak = async {
-        let mut beats = interval(BEAT_EVERY);
+        let mut beats = interval_at(Instant::now() + BEAT_EVERY, BEAT_EVERY);
         loop {
             beats.tick().await;
             if stdin.write_all(b".").await.is_err() || stdin.flush().await.is_err() {

@@ -10,7 +10,7 @@ use crate::host::{
     Op, ProcessState, ProcessWatch, SigningRequests, ToolStreams, WantedJournals,
 };
 use crate::inventory::{ANSWER_LIMIT, DiskUse, FoundProcess, HostObservation, parse, parse_seek, printable, request};
-use crate::model::{HostName, RoleId, sh_quote};
+use crate::model::{HostName, RoleId, script_with_functions, sh_quote};
 use crate::supervisor::{DialSocket, SocketStream, SupervisorError};
 use async_trait::async_trait;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
@@ -156,7 +156,8 @@ fn last_words(output: &Output) -> String {
 
 /// A script that calls functions of `change.sh` and others below a prefix. `sent` is the length of its input in bytes.
 pub(super) fn below(prefix: &str, functions: &str, calls: &Calls, sent: usize) -> String {
-    format!("{CHANGE}{functions}sent={sent}\ncd {}\n{}", sh_quote(prefix), calls.text())
+    let calls = format!("sent={sent}\ncd {}\n{}", sh_quote(prefix), calls.text());
+    script_with_functions(&format!("{CHANGE}{functions}"), &calls)
 }
 
 /// The supervisor's socket, reached through the transport.

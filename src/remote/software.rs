@@ -92,8 +92,7 @@ impl<T: Transport> RemoteHost<T> {
         if folder.is_empty() || folder.starts_with('.') || folder.contains('/') {
             return Err(self.error(FailureKind::Stop, format!("{folder:?} is not the name of a software folder")));
         }
-        let mut calls = Calls::default();
-        calls.raw(OBSERVE_FUNCTIONS).add("begin", [folder]);
+        let mut calls = Calls::one("begin", [folder]);
         for part in &software.parts {
             if leads_out(&part.into) {
                 let message = format!("{} would be unpacked outside its folder, into {}", part.name, part.into);
@@ -103,14 +102,17 @@ impl<T: Transport> RemoteHost<T> {
         }
         calls.add("finish", [folder]);
         let action = format!("assembling {folder}");
-        self.change(&action, &host.prefix, &calls, Vec::new(), ASSEMBLE_WITHIN).await.map(|_| ())
+        self.change_with(OBSERVE_FUNCTIONS, &action, &host.prefix, &calls, Vec::new(), ASSEMBLE_WITHIN)
+            .await
+            .map(|_| ())
     }
 
     /// Removes old generations, software, bundles and journals that nothing uses. `keep` names more that stay.
     pub(super) async fn collect(&self, host: &DesiredHost, keep: &BTreeSet<String>) -> Result<(), HostError> {
         let names: String = keep.iter().flat_map(|name| [name.as_str(), "\n"]).collect();
-        let mut calls = Calls::default();
-        calls.raw(COLLECT).add("set_keep", [names.as_str()]).raw("generations\nsoftware\nbundles\njournals\n");
-        self.change("removing unused files", &host.prefix, &calls, Vec::new(), COLLECT_WITHIN).await.map(|_| ())
+        let mut calls = Calls::one("set_keep", [names.as_str()]);
+        calls.raw("generations\nsoftware\nbundles\njournals\n");
+        let action = "removing unused files";
+        self.change_with(COLLECT, action, &host.prefix, &calls, Vec::new(), COLLECT_WITHIN).await.map(|_| ())
     }
 }

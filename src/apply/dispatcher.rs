@@ -18,19 +18,21 @@ impl Run<'_> {
         let hosts = self.hosts_of_plan();
         let locked = hosts.iter().cloned().chain(self.hosts_of_jobs()).collect();
         if let Err(end) = self.lock_all(&locked).await {
-            return ApplyOutcome { end, done: 0, steps, rolled_back: Vec::new() };
+            return ApplyOutcome::new(end, 0, steps);
         }
         let hosts = hosts.into_iter().collect();
         self.tell(EventKind::Began { run: self.options.run.clone(), steps, hosts }).await;
+        Box::pin(self.begin_heartbeat_count()).await;
         let (end, done) = self.extending_silences(Box::pin(self.do_all_steps())).await;
         if matches!(end, RunEnd::Failed { .. } | RunEnd::Stale { .. }) && !self.cancel.is_forced() {
             self.extending_silences(Box::pin(self.start_recreated())).await;
         }
         let rolled_back = self.state().rolled_back.clone();
-        let outcome = ApplyOutcome { end, done, steps, rolled_back };
+        let mut outcome = ApplyOutcome { rolled_back, ..ApplyOutcome::new(end, done, steps) };
         // An operator who interrupts twice does not want to wait.
         if !self.cancel.is_forced() {
             self.end_all_silences(outcome.end == RunEnd::Done).await;
+            outcome.heartbeats = Box::pin(self.report_heartbeats(&outcome.end)).await;
             self.close_journals(&outcome).await;
         }
         outcome

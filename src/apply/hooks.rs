@@ -217,6 +217,24 @@ impl Run<'_> {
         read.ok_or_else(|| StepError::new(Cause::Setting, format!("setting {setting} of {service} could not be read")))
     }
 
+    /// Reads a setting of a service, or of one instance of it.
+    pub(crate) async fn get_setting(
+        &self,
+        step: &StepId,
+        service: &ServiceName,
+        instance: Option<&InstanceId>,
+        setting: &Name,
+    ) -> Result<Value, StepError> {
+        let Some(instance) = instance else { return self.read_setting(step, service, setting).await };
+        let mut read = Value::Null;
+        self.retry_setting(step, service, &format!("setting {setting} of {instance}"), "read", async || {
+            read = self.connections.services().read_own_setting(instance, setting).await?;
+            Ok(())
+        })
+        .await?;
+        Ok(read)
+    }
+
     /// Writes a setting of a service.
     pub(crate) async fn write_setting(
         &self,

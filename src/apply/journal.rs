@@ -107,8 +107,9 @@ impl Run<'_> {
             RunEnd::Wrong { .. } => "wrong",
         };
         let (done, steps) = (outcome.done, outcome.steps);
-        let record =
-            JournalRecord::Outcome { at: self.millis(), end: end.to_owned(), exit: outcome.exit_code(), done, steps };
+        let (end, exit) = (end.to_owned(), outcome.exit_code());
+        let heartbeats = outcome.heartbeats.as_ref().map(|report| report.count);
+        let record = JournalRecord::Outcome { at: self.millis(), end, exit, done, steps, heartbeats };
         for hosts in self.journals().chunks(self.options.parallel.max(1)) {
             let appended = join_all(hosts.iter().map(|host| self.append(host, &record))).await;
             for (host, trouble) in hosts.iter().zip(appended).filter_map(|(host, ended)| Some((host, ended.err()?))) {

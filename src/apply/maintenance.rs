@@ -18,9 +18,10 @@ impl Run<'_> {
         let hosts: BTreeSet<_> = self.hosts_of_plan().into_iter().chain(maintenance.hosts.keys().cloned()).collect();
         let locked = hosts.iter().cloned().chain(self.hosts_of_jobs()).collect();
         if let Err(end) = self.lock_all(&locked).await {
-            return ApplyOutcome { end, done: 0, steps, rolled_back: Vec::new() };
+            return ApplyOutcome::new(end, 0, steps);
         }
         self.tell(EventKind::Began { run: self.options.run.clone(), steps, hosts: hosts.into_iter().collect() }).await;
+        Box::pin(self.begin_heartbeat_count()).await;
         let maintenance = MaintenanceRun::new(self, maintenance);
         let ended = tokio::select! {
             biased;
@@ -33,9 +34,10 @@ impl Run<'_> {
             Err(Halt::Stale(why)) => RunEnd::Stale { why },
             Err(Halt::Halted) => RunEnd::Interrupted,
         };
-        let outcome = ApplyOutcome { end, done: maintenance.done_steps(), steps, rolled_back: Vec::new() };
+        let mut outcome = ApplyOutcome::new(end, maintenance.done_steps(), steps);
         if !self.cancel.is_forced() {
             self.end_all_silences(outcome.end == RunEnd::Done).await;
+            outcome.heartbeats = Box::pin(self.report_heartbeats(&outcome.end)).await;
             self.close_journals(&outcome).await;
         }
         outcome
@@ -68,6 +70,9 @@ async fn maintain_hosts(maintenance: &MaintenanceRun<'_>) -> Result<(), Halt> {
     };
     // All hosts know of it before the first one is done, so that the next run finds it unfinished.
     for_each(maintenance, &left, MaintainedHost::announce).await?;
+    if let Some(first) = left.first() {
+        first.or_halt(None, Box::pin(run.check_flow(&first.step)).await).await?;
+    }
     let canaries = usize::try_from(run.platform.rollout.canary).unwrap_or(usize::MAX);
     let mut finished = maintenance.plan.done.len();
     while !left.is_empty() {

@@ -157,10 +157,22 @@ impl<'t, 'a> MaintenanceTurn<'t, 'a> {
         self.do_actions(&rolls, |action| matches!(action, Action::AwaitHealthy { .. })).await?;
         join_all(self.silenced(true).iter().map(|subject| self.maintenance.run.end_silence(subject, true))).await;
         if !soaks {
-            return Ok(());
+            return self.await_heartbeats(&rolls, false).await;
         }
         self.do_actions(&rolls, |action| matches!(action, Action::Soak { .. })).await?;
-        if self.maintenance.run.is_halting() { Err(Halt::Halted) } else { Ok(()) }
+        if self.maintenance.run.is_halting() { Err(Halt::Halted) } else { self.await_heartbeats(&rolls, true).await }
+    }
+
+    /// A canary waits once for the heartbeats of all hosts. Later turns wait for those that their instances carry.
+    async fn await_heartbeats(&self, rolls: &[&InstanceRoll<'_>], is_canary: bool) -> Result<(), Halt> {
+        let canary = rolls.iter().copied().find(|roll| is_canary && roll.has(|one| matches!(one, Action::Soak { .. })));
+        let wait = async |roll: &InstanceRoll<'_>| {
+            let arrived = Box::pin(roll.await_heartbeats(canary.is_some())).await;
+            let (action, instance) = (Some(ActionKind::AwaitHeartbeats), Some(&*roll.instance));
+            self.maintenance.or_halt(&roll.step.id, &roll.subject(), action, instance, arrived).await
+        };
+        let waiting = canary.map_or_else(|| rolls.to_vec(), |canary| vec![canary]);
+        join_all(waiting.iter().map(|roll| wait(roll))).await.into_iter().collect()
     }
 
     /// Records how the turn has ended for a host whose services are healthy again.

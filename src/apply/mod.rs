@@ -13,6 +13,14 @@ mod dispatcher;
 mod events;
 mod failure_report;
 mod faults;
+mod flow_check;
+mod flow_gate;
+mod flow_report;
+mod flow_roll;
+mod flow_setting;
+mod flow_state;
+mod flow_wait;
+mod flow_watch;
 mod gate;
 mod gates_command;
 mod half_done;
@@ -64,7 +72,7 @@ pub use gates_command::gates;
 use mutation::Mutation;
 #[cfg(feature = "mutants")]
 pub use mutation::Mutation;
-pub use outcome::{ApplyOutcome, RunEnd};
+pub use outcome::{ApplyOutcome, HeartbeatReport, RunEnd};
 pub use subject::EventSubject;
 
 use crate::desired::Platform;
@@ -134,7 +142,7 @@ pub async fn apply(
 ) -> ApplyOutcome {
     let run = Run::new(plan, platform, inventory, connections, &options, events, &cancel);
     let outcome = match end_without_steps(plan, platform).or_else(|| run.violations()) {
-        Some(end) => ApplyOutcome { end, done: 0, steps: plan.steps.len(), rolled_back: Vec::new() },
+        Some(end) => ApplyOutcome::new(end, 0, plan.steps.len()),
         None => run.dispatch().await,
     };
     run.tell(EventKind::Ended { outcome: Box::new(outcome.clone()) }).await;
@@ -157,7 +165,7 @@ pub async fn maintain(
     // A host whose instances are all held has no step.
     let end = end_without_steps(plan, platform).filter(|end| *end != RunEnd::Done || maintenance.hosts.is_empty());
     let outcome = match end.or_else(|| refusal_for(&crate::check::check_maintenance(plan, inventory))) {
-        Some(end) => ApplyOutcome { end, done: 0, steps: plan.steps.len(), rolled_back: Vec::new() },
+        Some(end) => ApplyOutcome::new(end, 0, plan.steps.len()),
         None => Box::pin(run.maintain(maintenance)).await,
     };
     run.tell(EventKind::Ended { outcome: Box::new(outcome.clone()) }).await;

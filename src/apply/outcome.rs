@@ -1,6 +1,7 @@
 //! How an apply ended, and what that means for the exit code.
 
 use super::failure_report::FailureReport;
+use crate::history::HeartbeatCount;
 use crate::model::{HostName, InstanceId};
 use serde::Serialize;
 
@@ -16,6 +17,19 @@ pub struct ApplyOutcome {
     pub steps: usize,
     /// Instances that were rolled back and are healthy again.
     pub rolled_back: Vec<InstanceId>,
+    /// What the run has cost the flow of the platform, if it has one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub heartbeats: Option<HeartbeatReport>,
+}
+
+/// The heartbeats of a run.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct HeartbeatReport {
+    /// The figures.
+    #[serde(flatten)]
+    pub count: HeartbeatCount,
+    /// The hosts whose heartbeats are missing or unknown, in words.
+    pub notes: Vec<String>,
 }
 
 /// The ways to end.
@@ -42,6 +56,11 @@ pub enum RunEnd {
 }
 
 impl ApplyOutcome {
+    /// Of a run that has rolled nothing back, and counted no heartbeats.
+    pub const fn new(end: RunEnd, done: usize, steps: usize) -> Self {
+        Self { end, done, steps, rolled_back: Vec::new(), heartbeats: None }
+    }
+
     /// The exit code of both programs.
     pub const fn exit_code(&self) -> u8 {
         match self.end {

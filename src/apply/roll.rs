@@ -118,7 +118,16 @@ impl InstanceRoll<'_> {
                 soaked = false; // the interruption may have cut it short
             }
         }
-        if soaked { self.accept().await } else { Ok(()) }
+        if !soaked {
+            return Ok(());
+        }
+        if let Err(trouble) = Box::pin(self.await_heartbeats(true)).await {
+            // Heartbeats end the soak of a canary, and are a part of `healthy` for other instances.
+            let gate = self.roll.actions.last().filter(|last| matches!(last, Action::AwaitHealthy { .. }));
+            let gate = gate.unwrap_or(&Action::Soak { for_: Duration::ZERO });
+            return Err(self.action_failed(gate, disturbed, trouble).await);
+        }
+        self.accept().await
     }
 
     /// Does one action. `disturbed` says whether the instance counts as disturbed when it fails.

@@ -12,6 +12,7 @@ use super::failure_report::{FailureReport, NOTHING_ELSE};
 use super::gate::Wait;
 use super::mutation::Mutation;
 use super::roll::InstanceRoll;
+use super::run::Run;
 use super::step_error::{Cause, StepError};
 use crate::desired::DesiredHost;
 use crate::host::{FailureKind, HookTime, Op, Question};
@@ -39,15 +40,20 @@ struct RollbackFailure {
     trouble: StepError,
 }
 
+impl Run<'_> {
+    /// Whether a change that has failed is taken back.
+    pub(super) fn rolls_back(&self) -> bool {
+        self.platform.rollout.on_failure == OnFailure::Rollback && !self.mutated(Mutation::RollbackSkipped)
+    }
+}
+
 impl InstanceRoll<'_> {
     /// The way back after a failed action, if there is one. A roll that only waits or starts can go back, too: it
     /// continues what a lost run had begun.
     pub(crate) fn way_back(&self, failed: &Action, disturbed: bool, cause: &Cause) -> Option<WayBack<'_>> {
-        let is_wanted =
-            self.run.platform.rollout.on_failure == OnFailure::Rollback && !self.run.mutated(Mutation::RollbackSkipped);
         let is_gate = matches!(failed, Action::AwaitReady { .. } | Action::AwaitHealthy { .. } | Action::Soak { .. });
         let is_possible = !failed.is_stop() && *cause != Cause::Host(FailureKind::Unreachable);
-        if !is_wanted || !is_possible || !(disturbed || is_gate) {
+        if !self.run.rolls_back() || !is_possible || !(disturbed || is_gate) {
             return None;
         }
         let old_unit = self.roll.actions.iter().find_map(|action| match action {

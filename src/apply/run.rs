@@ -1,6 +1,7 @@
 //! What all steps of one apply share: the plan, the hosts, the locks, and the state that changes while it runs.
 
 use super::events::{Event, EventKind};
+use super::flow_state::FlowState;
 use super::mutation::Mutation;
 use super::open_silences::OpenSilences;
 use super::recent_answers::RecentAnswers;
@@ -8,7 +9,7 @@ use super::shared_checks::SharedChecks;
 use super::step_error::{Cause, StepError};
 use super::subject::EventSubject;
 use super::{ApplyOptions, Cancel};
-use crate::desired::{DesiredHost, Instance, Platform};
+use crate::desired::{DesiredHost, HeartbeatFlow, Instance, Platform};
 use crate::host::{AwaitedWork, Connections, FailureKind, Host, LockGuard, ObservationRequest, Op, WorkLeft};
 use crate::inventory::{HostObservation, Inventory, UndoRecord};
 use crate::model::{Digest, HostName, InstanceId, Name, RoleId, ServiceName};
@@ -56,6 +57,10 @@ pub(crate) struct Run<'a> {
     state: Mutex<RunState>,
     pub(super) recent_answers: RecentAnswers,
     pub(super) shared_checks: SharedChecks,
+    /// The flow of the platform, if the plan may disturb it.
+    pub(super) flow: Option<HeartbeatFlow<'a>>,
+    /// Only one step at a time checks the flow, and the others use its result.
+    pub(super) flow_check: tokio::sync::Mutex<()>,
     /// Only one instance or wave at a time is checked whether it may be stopped, so that two can't both be allowed to.
     pub(crate) safety: tokio::sync::Mutex<()>,
     /// Only one setting at a time is changed or put back, so that no roll saves the value that another one has set.
@@ -97,6 +102,8 @@ pub(crate) struct RunState {
     pub(crate) rolled_back: Vec<InstanceId>,
     /// The last reading of each progress.
     pub(crate) readings: BTreeMap<AwaitedWork, LastReading>,
+    /// What is known of the flow.
+    pub(crate) flow: FlowState,
     /// The silences of alerts that have not ended.
     pub(crate) silences: OpenSilences,
     /// Hosts whose journals were deleted with everything else, or that have not returned from a reboot.
@@ -175,6 +182,8 @@ impl<'a> Run<'a> {
             state: Mutex::new(RunState { undo, ..RunState::default() }),
             recent_answers: RecentAnswers::default(),
             shared_checks: SharedChecks::default(),
+            flow: platform.flow().filter(|_| plan.may_disturb_flow()),
+            flow_check: tokio::sync::Mutex::new(()),
             safety: tokio::sync::Mutex::new(()),
             settings: tokio::sync::Mutex::new(()),
         }

@@ -24,6 +24,14 @@ impl Run<'_> {
         let began = tokio::time::Instant::now();
         self.tell(EventKind::StepBegan { step: step.id.clone(), subject: subject.clone() }).await;
         self.note_faults(step).await;
+        let prepared = async {
+            self.check_flow_before(step).await?;
+            self.setting_canary(step).await
+        };
+        let setting_canary = match Box::pin(prepared).await {
+            Ok(canary) => canary,
+            Err(trouble) => return Err(self.halt(step, &subject, None, None, trouble).await),
+        };
         match &step.kind {
             StepKind::Roll(roll) => Box::pin(self.roll(step, roll)).await?,
             StepKind::PickNext { candidates, rule, budget, take, except, together } => {
@@ -36,6 +44,9 @@ impl Run<'_> {
                     return Err(self.halt(step, &subject, None, None, trouble).await);
                 }
             }
+        }
+        if let Some(canary) = setting_canary {
+            Box::pin(canary.soak()).await?;
         }
         self.tell(EventKind::StepEnded { step: step.id.clone(), subject, took: began.elapsed() }).await;
         Ok(())
@@ -172,8 +183,9 @@ impl Run<'_> {
         let unhealthy = self.unhealthy_until_later_step(service);
         let question = Question::Service { service: service.clone(), gate, members: members.to_vec(), unhealthy };
         self.wait(&wait, &question).await?;
-        if gate == GateKind::Converged {
-            self.tell_remaining_faults(service).await;
+        match gate {
+            GateKind::Healthy => Box::pin(self.await_carried_heartbeats(&step.id, service, members)).await?,
+            GateKind::Converged => self.tell_remaining_faults(service).await,
         }
         Ok(())
     }

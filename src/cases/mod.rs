@@ -8,6 +8,7 @@ mod converged;
 mod coverage;
 mod declaration;
 mod drift;
+mod heartbeats;
 mod probed;
 mod rendered;
 mod run;

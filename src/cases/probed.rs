@@ -1,6 +1,7 @@
 //! Expectations about what a module makes of the answers of its service.
 
 use super::coverage::{Coverage, Decided, gate_of, stop_rules};
+use super::heartbeats;
 use super::text::{Unmet, compare, compare_verdict, has};
 use crate::desired::{Instance, Platform};
 use crate::host::{AwaitedWork, Question, Services as _};
@@ -141,6 +142,13 @@ impl CaseProbes<'_> {
         }
         self.record()?;
         compare("the status", &lines.join("\n"), None, expected)
+    }
+
+    pub(super) async fn heartbeats(&self, expected: &ExpectedText) -> Unmet {
+        let lines = heartbeats::readings(self.platform, self.prober, self.instance).await;
+        let requests = self.record()?.requests;
+        let lines = lines.unwrap_or_else(|why| vec![format!("unread: {why}")]);
+        compare("the heartbeats", &[lines, requests].concat().join("\n"), None, expected)
     }
 
     pub(super) async fn reads(&self, setting: &Name, expected: &Value) -> Unmet {

@@ -188,6 +188,7 @@ impl<'a> CaseRun<'a> {
             }
             Expected::Fault(name, text) => probes()?.fault(name, text.as_ref(), coverage).await,
             Expected::Backup(stage, verdict, request) => probes()?.backup(*stage, verdict, request, coverage).await,
+            Expected::Heartbeats(text) => probes()?.heartbeats(text).await,
             Expected::Leads(leads) => probes()?.leads(*leads).await,
             Expected::Reads(setting, value) => probes()?.reads(setting, value).await,
             Expected::Writes { setting, value, request, verdict } => {

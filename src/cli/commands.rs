@@ -49,7 +49,11 @@ pub(crate) async fn status(
             readings::disks(&platform, &inventory, connections),
         );
         status = status.with_jobs(render::jobs(&platform, &reports)).with_values(values).with_disks(disks);
-        probe::judge_zone_losses(&platform, &mut losses, &*connections.services()).await;
+        let services = connections.services();
+        probe::judge_zone_losses(&platform, &mut losses, &*services).await;
+        if let Some((flow, heartbeats)) = platform.flow().zip(services.heartbeats()) {
+            status = status.with_heartbeats(&flow, probe::heartbeat_states(&flow, &inventory, heartbeats).await);
+        }
     }
     let status = status.with_zones(&platform, &losses);
     terminal.print(&match format {

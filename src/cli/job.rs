@@ -181,7 +181,14 @@ impl JobRun<'_> {
         let took = u64::try_from(began.elapsed().as_millis()).unwrap_or(u64::MAX);
         journal.record(JournalRecord::End { at: took, step, subject, action, took, failed: failed.clone() }).await?;
         let done = usize::from(failed.is_none());
-        let outcome = JournalRecord::Outcome { at: took, end: end.to_owned(), exit: exit.code(), done, steps: 1 };
+        let outcome = JournalRecord::Outcome {
+            at: took,
+            end: end.to_owned(),
+            exit: exit.code(),
+            done,
+            steps: 1,
+            heartbeats: None,
+        };
         journal.record(outcome).await?;
         match failed {
             None => Ok(exit),

@@ -105,7 +105,9 @@ async fn run_recorded(
     let record_end = async {
         journal.record(JournalRecord::End { at: took, step, subject, action: "run".to_owned(), took, failed }).await?;
         let done = usize::from(is_done);
-        journal.record(JournalRecord::Outcome { at: took, end, exit: exit.code(), done, steps: 1 }).await
+        journal
+            .record(JournalRecord::Outcome { at: took, end, exit: exit.code(), done, steps: 1, heartbeats: None })
+            .await
     };
     if exit != Exit::Unobserved {
         let recorded = tokio::select! {

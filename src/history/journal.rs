@@ -1,7 +1,7 @@
 //! The journal of one run on one host. It may be cut off by a crash or a full disk, and any user of the host may have
 //! changed it: lines that are not records are reported and ignored.
 
-use super::JournalRecord;
+use super::{HeartbeatCount, JournalRecord};
 use crate::inventory::printable;
 use crate::model::{Digest, HostName};
 use crate::plan::ActionKind;
@@ -100,6 +100,8 @@ pub struct Recorded {
     pub steps: usize,
     /// How long it took.
     pub took: Duration,
+    /// Its heartbeats, if the platform has a flow.
+    pub heartbeats: Option<HeartbeatCount>,
 }
 
 impl Journal {
@@ -188,9 +190,9 @@ impl Journal {
             JournalRecord::Split { at, why, .. } => {
                 self.splits.push((Duration::from_millis(at), printable(&why, TEXT)));
             }
-            JournalRecord::Outcome { at, end, exit, done, steps } => {
+            JournalRecord::Outcome { at, end, exit, done, steps, heartbeats } => {
                 let (end, took) = (printable(&end, NAME), Duration::from_millis(at));
-                self.outcome = Some(Recorded { end, exit, done, steps, took });
+                self.outcome = Some(Recorded { end, exit, done, steps, took, heartbeats });
             }
         }
     }

@@ -11,7 +11,7 @@ mod run;
 pub use durations::{about, durations, typical};
 pub use forecast::{Forecast, StepProgress, TimeLeft, instances};
 pub use journal::{Header, Journal, JournalEntry, JournalText, Recorded};
-pub use record::{JournalRecord, TOOL_RUN_ENDING};
+pub use record::{HeartbeatCount, JournalRecord, TOOL_RUN_ENDING};
 pub use run::{PastRun, PastStep, runs};
 
 #[cfg(test)]

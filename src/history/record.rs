@@ -38,5 +38,24 @@ pub enum JournalRecord {
     /// A wave has fewer instances than planned.
     Split { at: u64, step: StepId, why: String },
     /// The last line.
-    Outcome { at: u64, end: String, exit: u8, done: usize, steps: usize },
+    Outcome {
+        at: u64,
+        end: String,
+        exit: u8,
+        done: usize,
+        steps: usize,
+        #[serde(skip_serializing_if = "Option::is_none", default)]
+        heartbeats: Option<HeartbeatCount>,
+    },
+}
+
+/// The heartbeats that were written during a run.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HeartbeatCount {
+    /// How many all hosts have written.
+    pub sent: u64,
+    /// How many of them had not arrived at the end; `None` if their store could not be read.
+    pub missing: Option<u64>,
+    /// The most milliseconds that one of the others took.
+    pub longest_delay: Option<u64>,
 }

@@ -2,13 +2,15 @@
 //! answers of services, error messages, lines of logs), so that callers can show and record all of it.
 
 use super::{
-    AwaitedWork, Claim, CommandProgress, HookTime, Host, HostError, JobEnd, LockGuard, LogBatch, LogQuery, LogReader,
-    ObservationRequest, Op, ProcessState, ProcessWatch, Question, Services, SigningRequests, SilenceRequest,
-    ToolStreams, WantedJournals, WorkLeft,
+    AwaitedWork, Claim, CommandProgress, Heartbeats, HookTime, Host, HostError, JobEnd, LockGuard, LogBatch, LogQuery,
+    LogReader, NO_HEARTBEATS, ObservationRequest, Op, ProcessState, ProcessWatch, Question, Services, SigningRequests,
+    SilenceRequest, ToolStreams, WantedJournals, WorkLeft,
 };
 use crate::desired::{DesiredHost, DesiredJob, DesiredTool, Instance};
 use crate::history::JournalText;
-use crate::inventory::{DiskUse, FoundProcess, HostObservation, ValueReading, Verdict};
+use crate::inventory::{
+    DiskUse, FoundProcess, HeartbeatArrivals, HeartbeatRange, HostObservation, ValueReading, Verdict, WrittenHeartbeat,
+};
 use crate::model::{Digest, InstanceId, Name, RoleId, Secret, ServiceName};
 use async_trait::async_trait;
 use serde_json::Value;
@@ -215,6 +217,10 @@ impl MaskedServices {
     pub fn new(services: Arc<dyn Services>, masker: Masker) -> Self {
         Self { services, masker }
     }
+
+    fn unmasked_heartbeats(&self) -> Result<&dyn Heartbeats, String> {
+        self.services.heartbeats().ok_or_else(|| NO_HEARTBEATS.to_owned())
+    }
 }
 
 #[async_trait]
@@ -291,6 +297,10 @@ impl Services for MaskedServices {
         masked
     }
 
+    fn heartbeats(&self) -> Option<&dyn Heartbeats> {
+        Some(self)
+    }
+
     async fn status(&self, service: &ServiceName) -> Vec<String> {
         let lines = self.services.status(service).await;
         lines.into_iter().map(|line| self.masker.masked(line)).collect()
@@ -306,5 +316,24 @@ impl Services for MaskedServices {
 
     async fn silence(&self, request: &SilenceRequest) -> Result<Option<String>, String> {
         self.services.silence(request).await.map_err(|why| self.masker.masked(why))
+    }
+}
+
+#[async_trait]
+impl Heartbeats for MaskedServices {
+    async fn written(&self, writer: &InstanceId) -> Result<WrittenHeartbeat, String> {
+        self.unmasked_heartbeats()?.written(writer).await.map_err(|why| self.masker.masked(why))
+    }
+
+    async fn burst(&self, writer: &InstanceId) -> Result<WrittenHeartbeat, String> {
+        self.unmasked_heartbeats()?.burst(writer).await.map_err(|why| self.masker.masked(why))
+    }
+
+    async fn arrived(&self, service: &ServiceName, ranges: &[HeartbeatRange]) -> Result<HeartbeatArrivals, String> {
+        self.unmasked_heartbeats()?.arrived(service, ranges).await.map_err(|why| self.masker.masked(why))
+    }
+
+    async fn longest_delay(&self, service: &ServiceName, ranges: &[HeartbeatRange]) -> Result<Option<i64>, String> {
+        self.unmasked_heartbeats()?.longest_delay(service, ranges).await.map_err(|why| self.masker.masked(why))
     }
 }

@@ -5,6 +5,7 @@
 //! operations in memory, so tests cover everything that the executor can do.
 
 mod command;
+mod heartbeats;
 mod hook_time;
 mod logs;
 mod masked;
@@ -15,6 +16,7 @@ mod tool;
 mod work;
 
 pub use command::{CommandProgress, CommandState};
+pub use heartbeats::{Heartbeats, NO_HEARTBEATS, WRITERS_AT_ONCE};
 pub use hook_time::HookTime;
 pub use logs::{LogBatch, LogEntry, LogQuery, LogReader, LogStart};
 pub use masked::{MaskedHost, MaskedServices, Masker};
@@ -278,6 +280,10 @@ pub trait Services: Send + Sync {
     /// The work that is left during a wait, as far as the module knows it.
     async fn work_left(&self, _awaited: &AwaitedWork) -> WorkLeft {
         WorkLeft::default()
+    }
+    /// The reader of heartbeats; `None` if these services have none.
+    fn heartbeats(&self) -> Option<&dyn Heartbeats> {
+        None
     }
     /// Lines for `esplan status`.
     async fn status(&self, service: &ServiceName) -> Vec<String>;

@@ -8,6 +8,7 @@ mod extract;
 mod facts;
 mod folders;
 mod hand_started;
+mod heartbeats;
 mod instances;
 mod job_reports;
 mod life;
@@ -37,6 +38,9 @@ pub use extract::{Extract, format_of};
 pub use facts::{CLibrary, HostFacts};
 pub use folders::{below, folders, is_debris, temporary_names};
 pub use hand_started::{FoundProcess, InstallationFiles, files_request, parse_seek, seek_request, version_in_paths};
+pub use heartbeats::{
+    ArrivedHeartbeats, HeartbeatArrivals, HeartbeatRange, HeartbeatState, HostHeartbeats, WrittenHeartbeat,
+};
 pub use job_reports::{JobReport, JobReports, JobRunState, ScheduledRun, parse_job_report};
 pub use life::{life_request, parse_life};
 pub use maintenance::{MaintenanceRecord, MaintenanceStage, UnfinishedMaintenance};

@@ -79,6 +79,7 @@ kinds! {
     Destroy = "destroy";
     // What the executor adds.
     PickNext = "pick next";
+    AwaitHeartbeats = "await heartbeats";
     Accept = "accept";
     Command = "command";
     Reboot = "reboot";

@@ -28,6 +28,7 @@ mod facts;
 mod failed_rules;
 mod faults;
 mod fingerprint;
+mod flow;
 mod hold_command;
 mod host_requirements;
 mod host_rules;

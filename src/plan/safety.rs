@@ -63,6 +63,11 @@ impl Safety {
                     self.refuse(name.as_str(), message, "remove --waive to have it checked");
                 }
             }
+            let name = module.heartbeats_waiver();
+            if module.heartbeats.is_some() && input.options.waivers.contains_key(&name) {
+                let message = "no gate will wait for heartbeats; the run only counts them".to_owned();
+                self.refuse(name.as_str(), message, "remove --waive to have them checked");
+            }
         }
     }
 }

@@ -9,7 +9,7 @@ use super::scope::ProbeScope;
 use super::source::ProbeSource;
 use super::values::{ERROR, ask, ask_for_rule, holds_or_error, own_setting, question, read, status_line, write};
 use crate::desired::{DesiredService, Instance, Platform};
-use crate::host::{AwaitedWork, HookTime, Question, Services, SilenceRequest, WorkLeft};
+use crate::host::{AwaitedWork, Heartbeats, HookTime, Question, Services, SilenceRequest, WorkLeft};
 use crate::inventory::{ValueReading, Verdict, printable};
 use crate::model::{
     Digest, FaultRule, Gate, Hook, InstanceId, KnownFault, Name, SafetyRule, ServiceGate, ServiceName, ServiceSetting,
@@ -67,7 +67,7 @@ impl Prober {
     }
 
     /// An instance with the ports that it listens on now.
-    fn instance_now(&self, id: &InstanceId) -> Option<&Instance> {
+    pub(super) fn instance_now(&self, id: &InstanceId) -> Option<&Instance> {
         self.running.now(&self.platform, id)
     }
 
@@ -361,6 +361,10 @@ impl Services for Prober {
 
     async fn work_left(&self, awaited: &AwaitedWork) -> WorkLeft {
         self.read_progress(awaited).await
+    }
+
+    fn heartbeats(&self) -> Option<&dyn Heartbeats> {
+        Some(self)
     }
 
     async fn status(&self, service: &ServiceName) -> Vec<String> {

@@ -42,7 +42,7 @@ mod tests {
 
     #[test]
     fn the_last_json_event_has_the_exit_code() {
-        let outcome = ApplyOutcome { end: RunEnd::Interrupted, done: 1, steps: 2, rolled_back: Vec::new() };
+        let outcome = ApplyOutcome::new(RunEnd::Interrupted, 1, 2);
         let line = line(&Event { at: Duration::ZERO, what: EventKind::Ended { outcome: Box::new(outcome) } });
         let read: Value = serde_json::from_str(&line).expect("JSON");
         assert_eq!((&read["exit_code"], &read["outcome"]["end"]["end"]), (&130.into(), &"interrupted".into()));

@@ -1,9 +1,11 @@
 //! Events as text.
 
-use crate::apply::{ApplyOutcome, Event, EventKind, EventSubject, FailureReport, MeasuredWork, RunEnd, WaitProgress};
+use crate::apply::{
+    ApplyOutcome, Event, EventKind, EventSubject, FailureReport, HeartbeatReport, MeasuredWork, RunEnd, WaitProgress,
+};
 use crate::inventory::printable;
 use crate::plan::ActionKind;
-use crate::render::count;
+use crate::render::{count, heartbeat_count};
 use std::time::Duration;
 
 /// Longest answer of a gate, in characters.
@@ -79,8 +81,21 @@ pub(super) fn lines(event: &Event) -> Vec<String> {
     }
 }
 
-/// The last lines of a run: its outcome.
+/// The last lines of a run: its outcome, and its heartbeats. The next command stays last.
 pub fn outcome(outcome: &ApplyOutcome) -> Vec<String> {
+    let mut lines = end(outcome);
+    let place = lines.iter().position(|line| line.starts_with("next: ")).unwrap_or(lines.len());
+    lines.splice(place..place, outcome.heartbeats.iter().flat_map(heartbeats));
+    lines
+}
+
+/// The figures of a run's heartbeats, and a line for each note.
+pub(super) fn heartbeats(report: &HeartbeatReport) -> Vec<String> {
+    let notes = report.notes.iter().map(|note| format!("  {}", printable(note, TEXT)));
+    std::iter::once(format!("heartbeats: {}", heartbeat_count(&report.count))).chain(notes).collect()
+}
+
+fn end(outcome: &ApplyOutcome) -> Vec<String> {
     let progress = format!("{} of {} done", outcome.done, count(outcome.steps, "step"));
     match &outcome.end {
         RunEnd::Done if outcome.steps == 0 => vec!["nothing to do".to_owned()],
@@ -218,7 +233,7 @@ mod tests {
             next: "esplan --diff full".into(),
         };
         let end = RunEnd::Failed { bundle: Box::new(bundle) };
-        let text = outcome(&ApplyOutcome { end, done: 3, steps: 9, rolled_back: Vec::new() }).join("\n");
+        let text = outcome(&ApplyOutcome::new(end, 3, 9)).join("\n");
         let parts = [
             "canary db, await ready",
             "3 of 9",

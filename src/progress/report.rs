@@ -1,10 +1,11 @@
 //! A run as a test report: the run itself, each host and each gate is a case.
 
 use super::lines;
-use crate::apply::{ApplyOutcome, Event, EventKind, EventSubject, FailureReport, RunEnd};
+use crate::apply::{ApplyOutcome, Event, EventKind, EventSubject, FailureReport, HeartbeatReport, RunEnd};
 use crate::model::HostName;
 use crate::plan::ActionKind;
 use crate::render::cases::{Case, CaseResult, report};
+use crate::render::heartbeat_count;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -87,9 +88,21 @@ impl RunReport {
         let run =
             Case { output: outcome_lines.join("\n"), took: self.took, ..Case::new("the run".to_owned(), verdict) };
         let hosts = self.hosts.iter().map(host).collect();
-        let suites = [("run", vec![run]), ("hosts", hosts), ("gates", self.gates.clone())];
+        let run = std::iter::once(run).chain(outcome.heartbeats.as_ref().map(heartbeats)).collect();
+        let suites = [("run", run), ("hosts", hosts), ("gates", self.gates.clone())];
         Some(report(&format!("{cluster}: {first}"), cluster, &suites))
     }
+}
+
+/// The heartbeats of a run as a case. It fails unless all are known to have arrived.
+fn heartbeats(report: &HeartbeatReport) -> Case {
+    let verdict = if report.count.missing == Some(0) {
+        CaseResult::Passed
+    } else {
+        let (kind, message) = ("missing".to_owned(), heartbeat_count(&report.count));
+        CaseResult::Failed { kind, message, help: "esplan status".to_owned() }
+    };
+    Case { output: lines::heartbeats(report).join("\n"), ..Case::new("heartbeats".to_owned(), verdict) }
 }
 
 /// The gate of an action; `None` for other actions.
@@ -98,6 +111,7 @@ const fn gate(action: ActionKind) -> Option<&'static str> {
         ActionKind::AwaitReady => Some("ready"),
         ActionKind::AwaitHealthy => Some("healthy"),
         ActionKind::Soak => Some("stays healthy"),
+        ActionKind::AwaitHeartbeats => Some("heartbeats arrive"),
         _ => None,
     }
 }

@@ -4,15 +4,17 @@ use super::certificates::{self, CertificateStatus};
 use super::change_line::override_line;
 use super::disks::{DiskStatus, DisksText};
 use super::faults::{FaultStatus, fault_statuses};
+use super::heartbeats::HeartbeatStatus;
 use super::jobs::{JobList, JobStatus};
 use super::json;
 use super::style::{Style, Tone};
 use super::words;
 use super::zones::{ZoneStatus, zones};
-use crate::desired::{DesiredService, IncompleteSoftware, Instance, Platform};
+use crate::desired::{DesiredService, HeartbeatFlow, IncompleteSoftware, Instance, Platform};
 use crate::diff::{self, Override};
 use crate::inventory::{
-    HoldKind, InstanceObservation, Inventory, Observation, ProcessObservation, ValueReading, ZoneLoss, printable,
+    HoldKind, HostHeartbeats, InstanceObservation, Inventory, Observation, ProcessObservation, ValueReading, ZoneLoss,
+    printable,
 };
 use crate::model::{InstanceId, Name, ServiceName, ZoneName};
 use serde::Serialize;
@@ -38,6 +40,9 @@ pub struct Status {
     pub unobserved: usize,
     /// The services, by name.
     pub services: Vec<ServiceStatus>,
+    /// Whether the lines of each host arrive, if the platform has a flow.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub heartbeats: Option<HeartbeatStatus>,
     /// Scheduled jobs that have failed or are late.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub bad_jobs: Vec<JobStatus>,
@@ -119,7 +124,8 @@ pub fn status(platform: &Platform, inventory: &Inventory) -> Status {
     let healthy = unobserved == 0 && services.iter().all(|service| service.healthy);
     let incomplete_software = platform.incomplete_software().into_iter().cloned().collect();
     let cluster = platform.cluster.to_string();
-    Status { cluster, healthy, unobserved, services, bad_jobs: Vec::new(), incomplete_software, zones: Vec::new() }
+    let (heartbeats, bad_jobs, zones) = (None, Vec::new(), Vec::new());
+    Status { cluster, healthy, unobserved, services, heartbeats, bad_jobs, incomplete_software, zones }
 }
 
 fn service_status(platform: &Platform, service: &DesiredService, inventory: &Inventory) -> ServiceStatus {
@@ -272,6 +278,16 @@ impl Status {
         self
     }
 
+    /// Adds the heartbeats of a flow. They are the gate `healthy` of the services that carry them.
+    pub fn with_heartbeats(mut self, flow: &HeartbeatFlow<'_>, hosts: Vec<HostHeartbeats>) -> Self {
+        let heartbeats = HeartbeatStatus::new(hosts);
+        let blamed = heartbeats.blamed_services(flow);
+        for service in self.services.iter_mut().filter(|one| one.healthy && blamed.contains(one.service.as_str())) {
+            (service.healthy, service.verdict) = (false, format!("not healthy: heartbeats are {}", heartbeats.verdict));
+        }
+        Self { healthy: self.healthy && heartbeats.healthy, heartbeats: Some(heartbeats), ..self }
+    }
+
     /// Adds the zones.
     pub fn with_zones(self, platform: &Platform, losses: &[ZoneLoss]) -> Self {
         Self { zones: zones(platform, losses), ..self }
@@ -315,6 +331,7 @@ impl Status {
             }
             text.push('\n');
         }
+        text.extend(self.heartbeats.iter().map(|heartbeats| heartbeats.text(style)));
         if !self.zones.is_empty() {
             text.extend(self.zones.iter().map(|zone| zone.text(style)));
             text.push('\n');

@@ -37,6 +37,47 @@ pub struct Faults {
     pub leaderless: bool,
     /// After the first failed start, no instance starts on any host.
     pub broken_after_failure: bool,
+    /// What keeps heartbeats from arriving.
+    pub flow: Vec<FlowFault>,
+    /// The least time between the arrivals of two heartbeats of a host.
+    pub slow_flow: Duration,
+    /// The milliseconds that the clocks of hosts are ahead.
+    pub clock_ahead: BTreeMap<HostName, i64>,
+}
+
+/// Heartbeats do not arrive, although all services are healthy.
+#[derive(Debug, Clone)]
+pub struct FlowFault {
+    /// When.
+    pub cause: FlowCause,
+    /// Which ones.
+    pub part: FlowPart,
+    /// Whether they are lost. Otherwise they wait until the cause is gone.
+    pub drops: bool,
+}
+
+/// When a fault of the flow acts.
+#[derive(Debug, Clone)]
+pub enum FlowCause {
+    /// All the time.
+    Always,
+    /// While a process runs this content generation.
+    Generation(Digest),
+    /// While a setting has this value.
+    Setting(serde_json::Value),
+}
+
+/// The heartbeats that a fault hits.
+#[derive(Debug, Clone)]
+pub enum FlowPart {
+    /// All of them.
+    All,
+    /// Those of one host.
+    Host(HostName),
+    /// Those of one of so many partitions.
+    OneIn(u64),
+    /// The large ones of a burst.
+    Large,
 }
 
 /// The death of the controller.

@@ -4,7 +4,7 @@ use super::SimCluster;
 use super::faults::FaultTime;
 use super::placement::{PLACEMENT_RULE, keeps_enough_copies};
 use super::trace::Effect;
-use crate::host::{AwaitedWork, HookTime, Question, Services, SilenceRequest, WorkLeft};
+use crate::host::{AwaitedWork, Heartbeats, HookTime, Question, Services, SilenceRequest, WorkLeft};
 use crate::inventory::Verdict;
 use crate::model::{BackupSection, BackupStage, InstanceId, Name, ServiceName};
 use async_trait::async_trait;
@@ -150,6 +150,10 @@ impl Services for SimServices {
 
     async fn work_left(&self, awaited: &AwaitedWork) -> WorkLeft {
         self.cluster.world().settled().work_left(awaited)
+    }
+
+    fn heartbeats(&self) -> Option<&dyn Heartbeats> {
+        Some(&self.cluster)
     }
 
     async fn status(&self, service: &ServiceName) -> Vec<String> {

@@ -4,6 +4,7 @@ use super::behaviour::Behaviour;
 use super::faults::{FaultTime, Faults, GenerationFault};
 use super::machine::{Generation, SimMachine, SimProcess};
 use super::placement::DataPiece;
+use super::sim_flow::SimFlow;
 use super::trace::{Effect, Traced};
 use crate::desired::Platform;
 use crate::inventory::version_of;
@@ -31,6 +32,7 @@ pub(crate) struct SimWorld {
     /// Instances that were empty when they were stopped.
     pub(super) emptied: BTreeSet<InstanceId>,
     pub(super) leaders: BTreeMap<ServiceName, Leader>,
+    pub(super) flow: SimFlow,
     pub(super) seed: u64,
     next_pid: u32,
     next_lock: u64,
@@ -78,6 +80,7 @@ impl SimWorld {
             excluded: BTreeMap::new(),
             emptied: BTreeSet::new(),
             leaders: BTreeMap::new(),
+            flow: SimFlow::default(),
             seed,
             next_pid: 100,
             next_lock: 0,
@@ -88,6 +91,7 @@ impl SimWorld {
     }
 
     pub(crate) fn declare(&mut self, platform: &Platform) {
+        self.flow.declare(platform);
         for (name, host) in &platform.hosts {
             self.hosts.entry(name.clone()).or_default().prefix.clone_from(&host.prefix);
         }
@@ -110,6 +114,7 @@ impl SimWorld {
     }
 
     pub(crate) fn set_faults(&mut self, faults: Faults) {
+        self.move_flow();
         self.faults = faults;
         self.faults_since = Instant::now();
         self.operations = 0;
@@ -168,7 +173,7 @@ impl SimWorld {
         self.failed_start = true;
     }
 
-    /// Removes processes that have ended by now.
+    /// Removes processes that have ended by now, and moves the heartbeats.
     pub(crate) fn settled(&mut self) -> &mut Self {
         let now = Instant::now();
         for instance in self.hosts.values_mut().flat_map(|machine| machine.instances.values_mut()) {
@@ -176,6 +181,7 @@ impl SimWorld {
                 (instance.process, instance.dead) = (None, None);
             }
         }
+        self.move_flow();
         self
     }
 

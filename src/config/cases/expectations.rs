@@ -63,6 +63,8 @@ pub enum Expected {
     Drift(ExpectedText),
     /// The lines of `esplan status`.
     Status(ExpectedText),
+    /// What the section `heartbeats` reads, and its requests.
+    Heartbeats(ExpectedText),
     /// `ready`, `healthy` or `converged`.
     Gate(CaseGate, ExpectedVerdict),
     /// A rule of `safe-to-stop`, `drain`, a phase or `upgrade`, or a named `refuse` or `warn`.
@@ -188,6 +190,8 @@ pub(super) fn expectations() -> Part<Vec<Expectation>, CaseScope> {
             "The plan after the settings were read from the answers, followed by the requests that write settings.",
         ),
         of_instance("status", needed_text().map(Expected::Status)).about("The service's lines in `esplan status`, and `NAME = JSON` of each value."),
+        of_instance("heartbeats", needed_text().map(Expected::Heartbeats))
+            .about("The parts of the flow, what the probes of `heartbeats` read, and their requests."),
         of_instance("gate", gate).about("The verdict of a gate."),
         of_instance("rule", rule)
             .about("The verdict of a rule of `safe-to-stop`, `drain` or a phase, of a step of `upgrade`, or of a named `refuse` or `warn`."),

@@ -13,6 +13,7 @@ use super::faults::{FaultRule, fault_rules};
 use super::files::{FileContent, FileSpec, file_specs};
 use super::folders::ModuleFolders;
 use super::fragments::include;
+use super::heartbeats::HeartbeatSection;
 use super::host::HostRequirements;
 use super::import::ImportSpec;
 use super::job::{Job, jobs};
@@ -162,6 +163,8 @@ node! {
         faults: Vec<FaultRule> = fault_rules(),
         /// How much work is left during a wait. Its limit counts from the last progress.
         progress: Vec<ProgressProbe> = child("progress", ProgressProbe::parts()).many(),
+        /// Numbered lines that show whether the lines of its host reach their store.
+        heartbeats: Option<HeartbeatSection> = child("heartbeats", HeartbeatSection::parts()).optional(),
         /// Conditions before an instance is stopped.
         safe_to_stop: Vec<SafetyRule> = child("safe-to-stop", stop_rules()).or_empty(),
         /// How a service is changed.
@@ -236,6 +239,11 @@ impl Module {
         // Both are valid names, but together they can be too long.
         let whole = Name::new(&format!("{}.{rule}", self.name.value)).or_else(|_| Name::new(rule));
         whole.unwrap_or_else(|_| self.rule("rule"))
+    }
+
+    /// The waiver that lets a run go on although the module's heartbeats stop arriving.
+    pub fn heartbeats_waiver(&self) -> Name {
+        self.rule("heartbeats")
     }
 
     /// The parameters that are ports and have a default, each with that. Those for metrics are left out: a process that was

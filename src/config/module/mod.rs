@@ -20,6 +20,7 @@ mod files;
 mod filters;
 mod folders;
 mod fragments;
+mod heartbeats;
 mod host;
 mod import;
 mod job;
@@ -80,6 +81,7 @@ pub use exports::{Exports, Schemes, UsedService};
 pub use faults::{BlockedGate, FaultRule, ServiceGate};
 pub use files::{FileContent, FileFormat, FileSpec, OnChange};
 pub use folders::{FolderPart, ModuleFolders};
+pub use heartbeats::HeartbeatSection;
 pub use host::{HostRequirements, RequirementKind, RequirementRule};
 pub use import::{
     DerivedLines, DerivedText, EffectiveSetting, HostSettings, ImportCron, ImportList, ImportNeed, ImportSetting,
@@ -98,8 +100,8 @@ pub use own_file::{DefaultSetting, FreeEntry, FreeFormat, RefusedKeys, Seeds};
 pub use param_types::{NamedNodes, NodeOfPort, Param, ParamType, SizeUnit};
 pub use phases::{Phase, PhaseSetting, Phases};
 pub use port_security::PortSecurity;
-pub use probe::{BrokerProbe, Gate, MetadataProbe, Probe, ProbeKind, StatusLine, ValueProbe};
-pub use probe_words::{HttpMethod, Parse, ProbeOn};
+pub use probe::{BrokerProbe, CarriedHeartbeats, Gate, MetadataProbe, Probe, ProbeKind, StatusLine, ValueProbe};
+pub use probe_words::{HeartbeatOrigin, HttpMethod, Parse, ProbeOn};
 pub use process::{Process, ProcessLimits};
 pub use progress::{ProgressMeasure, ProgressProbe, WaitKind};
 pub use refusals::{DeclarationRules, ObjectionRule, RefusedDeclaration};

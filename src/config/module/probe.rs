@@ -3,7 +3,7 @@
 use super::kinds::{expr, template, template_of, used_service_name};
 use super::names;
 use super::param_types::ParamType;
-use super::probe_words::{HttpMethod, Parse, ProbeOn};
+use super::probe_words::{HeartbeatOrigin, HttpMethod, Parse, ProbeOn};
 use super::scope::Scope;
 use super::texts::{Expr, Template};
 use crate::config::read::values::ExpectedValue;
@@ -58,6 +58,7 @@ pub(crate) struct Use {
 impl Use {
     pub(crate) const GATE: Self = Self { sent: &[], judged: names::ANSWER };
     pub(super) const CONSEQUENCE: Self = Self { sent: &["written"], judged: names::ANSWER };
+    pub(super) const RANGES: Self = Self { sent: &["ranges"], judged: names::ANSWER };
     pub(super) const REASON: Self = Self { sent: &["row", "value"], judged: names::ANSWER };
     pub(super) const SILENCE: Self = Self { sent: names::SILENCE, judged: names::ANSWER };
     pub(super) const STUCK: Self = Self { sent: names::LEFT, judged: names::STUCK };
@@ -251,7 +252,33 @@ node! {
         /// How long to wait.
         within: Duration = prop("within", duration()).or("1m"),
         /// What must hold.
-        probes: Vec<Probe> = probes(Use::GATE, |probe| probe).at_least_one(NO_PROBE),
+        probes: Vec<Probe> = probes(Use::GATE, |probe| probe).many().check(|_, gate, _| needs_condition(gate)),
+        /// In `healthy`: the instances carry heartbeats, which must arrive.
+        heartbeats: Option<CarriedHeartbeats> = child("heartbeats", CarriedHeartbeats::parts()).optional(),
+    }
+}
+
+node! {
+    /// The heartbeats that an instance carries.
+    #[derive(Debug, Clone, PartialEq, Eq)]
+    pub struct CarriedHeartbeats in Scope {
+        /// Those of its own host, or those of all hosts.
+        from: HeartbeatOrigin = prop("from", one_of(HeartbeatOrigin::WORDS)).needed(),
+        /// Whether it carries them.
+        when: Option<Expr> = prop("when", expr(&[])).optional("always"),
+    }
+}
+
+/// Reports an empty gate, and heartbeats in another gate than `healthy`.
+fn needs_condition(gate: &Node<'_>) {
+    let (name, children) = (gate.name(), gate.children());
+    if children.is_empty() {
+        let diag = Diag::at(Code::Missing, gate.span(), format!("`{name}` has no {PROBE}"));
+        gate.cx.report(diag.label(format!("expected a {PROBE} in its block")).help(NO_PROBE));
+    }
+    for misplaced in children.iter().filter(|child| child.name() == "heartbeats" && name != "healthy") {
+        let diag = Diag::at(Code::Unsupported, misplaced.span(), format!("`{name}` can't wait for heartbeats"));
+        gate.cx.report(diag.label("only `healthy` can").help("move it into `healthy`"));
     }
 }
 

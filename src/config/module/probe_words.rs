@@ -1,4 +1,4 @@
-//! The values of probes that are one of a few words.
+//! The values of probes and gates that are one of a few words.
 
 use serde::Serialize;
 
@@ -67,4 +67,17 @@ impl HttpMethod {
         ("PATCH", Self::Patch),
         ("DELETE", Self::Delete),
     ];
+}
+
+/// Whose heartbeats an instance carries.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum HeartbeatOrigin {
+    /// Those of its own host.
+    Host,
+    /// Those of all hosts.
+    All,
+}
+
+impl HeartbeatOrigin {
+    pub(super) const WORDS: &[(&str, Self)] = &[("host", Self::Host), ("all", Self::All)];
 }

@@ -4,8 +4,9 @@ use super::kinds::{expr, named, setting_value, template};
 use super::probe::{Probe, Use, ValueProbe, one_probe, value_probe};
 use super::scope::Scope;
 use super::texts::{Expr, Template};
+use crate::config::read::report::suggest;
 use crate::config::read::{Part, child, either, flag, name, node, of, prop, span};
-use crate::diag::Span;
+use crate::diag::{Code, Diag, Span};
 use crate::primitives::Name;
 use indexmap::IndexMap;
 
@@ -18,6 +19,8 @@ node! {
         /// Its value is a list or map of what differs from the declaration. It is read again for `write`, which is left out if
         /// it is empty. Both probes have the filters `mark` and `reveal`.
         differences: bool = flag("differences"),
+        /// A setting that puts this one back if it stops heartbeats: it is read before the change, and written with that value.
+        undo: Option<Name> = prop("undo", name()).optional("only a `live` setting is put back"),
         /// How to read it.
         read: ValueProbe =
             child("read", value_probe()).needed("a setting needs `read`", "no `read`", "add read { http … }"),
@@ -36,8 +39,15 @@ pub(super) fn service_settings() -> Part<IndexMap<Name, ServiceSetting>, Scope> 
     let setting = child(WORD, named("the setting's name", "Its name here.", ServiceSetting::parts()));
     setting.unique_node("the setting", "keep one of them").many().collect().check(|_, module, scope| {
         // A setting with a mistake in it still exists.
-        let nodes = module.children().into_iter().filter(|node| node.name() == WORD);
-        scope.settings.get_or_init(|| nodes.filter_map(|node| Name::new(node.first_text()?).ok()).collect());
+        let nodes: Vec<_> = module.children().into_iter().filter(|node| node.name() == WORD).collect();
+        let names = nodes.iter().filter_map(|node| Name::new(node.first_text()?).ok());
+        let known: Vec<&str> = scope.settings.get_or_init(|| names.collect()).iter().map(Name::as_str).collect();
+        for entry in nodes.iter().filter_map(|node| node.prop("undo")) {
+            if let Some(undo) = entry.raw.value.as_string().filter(|undo| !known.contains(undo)) {
+                let diag = Diag::at(Code::Unresolved, entry.span, format!("the module has no setting `{undo}`"));
+                module.cx.report(suggest(diag, undo, &known, "no such setting"));
+            }
+        }
     })
 }
 

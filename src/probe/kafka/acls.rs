@@ -6,8 +6,8 @@ use super::super::answer::ProbeError;
 use super::configs::{count, text};
 use super::{AnswerBytes, framed, send_request};
 use crate::remote::Stream;
-use serde::Deserialize;
-use serde_json::Value;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::fmt;
 
@@ -51,11 +51,17 @@ const DISABLED: i16 = 54;
 const ALLOW: i8 = 3;
 
 /// Users with their permissions as a module declares them, in JSON.
-#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 pub(in super::super) struct DeclaredAcls {
     users: Vec<DeclaredUser>,
     /// Whether to look for permissions that are not declared, in place of those that are missing.
     undeclared: bool,
+    /// The differences are not read as sentences, but as `permissions` takes them. So a revocation can be taken back.
+    #[serde(default)]
+    undo: bool,
+    /// Further permissions that are declared.
+    #[serde(default)]
+    permissions: Vec<Permission>,
 }
 
 /// Names of topics, groups and transactional ids; with `*` at the end all that begin so.
@@ -80,7 +86,7 @@ struct DeclaredUser {
 }
 
 /// One permission of a user, from any host.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 struct Permission {
     user: String,
     resource: i8,
@@ -96,6 +102,9 @@ pub(super) async fn exchange(
     change: bool,
 ) -> Result<Value, ProbeError> {
     let mut differences = declared.differences(stream).await?;
+    if declared.undo {
+        return Ok(json!(differences));
+    }
     if change && !differences.is_empty() {
         let (key, body) = (if declared.undeclared { DELETE_ACLS } else { CREATE_ACLS }, changes(&differences)?);
         accepted(&send_request(stream, &framed(key, 1, &body)).await?)?;
@@ -112,15 +121,18 @@ pub(super) async fn exchange(
 /// Revokes everything that a user is allowed.
 pub(super) async fn revoke_all(stream: &mut dyn Stream, name: &str) -> Result<(), ProbeError> {
     let users = vec![DeclaredUser { name: name.to_owned(), ..DeclaredUser::default() }];
-    exchange(stream, &DeclaredAcls { users, undeclared: true }, true).await.map(drop)
+    exchange(stream, &DeclaredAcls { users, undeclared: true, ..DeclaredAcls::default() }, true).await.map(drop)
 }
 
 impl DeclaredAcls {
     async fn differences(&self, stream: &mut dyn Stream) -> Result<Vec<Permission>, ProbeError> {
-        let (mut declared, mut granted) = (BTreeSet::new(), BTreeSet::new());
-        for user in &self.users {
-            declared.extend(user.permissions());
-            granted.extend(read_permissions(&send_request(stream, &describe_request(&user.principal())?).await?)?);
+        let of_users = self.users.iter().flat_map(DeclaredUser::permissions);
+        let declared: BTreeSet<Permission> = of_users.chain(self.permissions.iter().cloned()).collect();
+        let further = self.permissions.iter().map(|permission| permission.user.clone());
+        let principals: BTreeSet<String> = self.users.iter().map(DeclaredUser::principal).chain(further).collect();
+        let mut granted = BTreeSet::new();
+        for principal in &principals {
+            granted.extend(read_permissions(&send_request(stream, &describe_request(principal)?).await?)?);
         }
         Ok(if self.undeclared { beyond(&declared, granted) } else { declared.difference(&granted).cloned().collect() })
     }

@@ -6,7 +6,7 @@ use super::metadata::{ClusterMetadata, PartitionRow};
 use super::{AnswerBytes, framed, send_request};
 use crate::remote::Stream;
 use serde::Deserialize;
-use serde_json::{Map, Value};
+use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -34,6 +34,9 @@ pub(in super::super) struct DeclaredTopics {
     /// The same for copies of each partition.
     replicas: i16,
     topics: Vec<DeclaredTopic>,
+    /// In place of the differences, read the topics as they would have to be declared to take back a change of their settings.
+    #[serde(default)]
+    undo: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
@@ -53,9 +56,20 @@ struct DeclaredTopic {
 #[derive(Debug, PartialEq, Eq)]
 enum TopicDifference<'a> {
     Missing(&'a DeclaredTopic),
-    FewPartitions { topic: &'a str, is: i32, should: i32 },
-    Settings { topic: &'a str, changes: ConfigChanges },
-    NotDeleted { topic: &'a str },
+    FewPartitions {
+        topic: &'a str,
+        is: i32,
+        should: i32,
+    },
+    /// `present` has the topic's own values of the settings in `changes`.
+    Settings {
+        topic: &'a str,
+        changes: ConfigChanges,
+        present: Map<String, Value>,
+    },
+    NotDeleted {
+        topic: &'a str,
+    },
 }
 
 /// Reads the differences, as sentences. With `change` they are removed first.
@@ -65,6 +79,9 @@ pub(super) async fn exchange(
     change: bool,
 ) -> Result<Value, ProbeError> {
     let mut differences = declared.differences(stream).await?;
+    if declared.undo {
+        return Ok(differences.iter().filter_map(TopicDifference::undone).collect());
+    }
     if change && !differences.is_empty() {
         declared.remove(stream, &differences).await?;
         for _ in 0..READS {
@@ -103,7 +120,10 @@ impl DeclaredTopics {
                     }
                     let changes = settings.get(name).map(|own| topic.changed_settings(own)).unwrap_or_default();
                     if !changes.is_empty() {
-                        differences.push(TopicDifference::Settings { topic: name, changes });
+                        let own = |setting: &String| settings.get(name)?.get(setting)?.of_topic();
+                        let present =
+                            changes.iter().map(|(setting, _)| (setting.clone(), own(setting).into())).collect();
+                        differences.push(TopicDifference::Settings { topic: name, changes, present });
                     }
                 }
             }
@@ -122,7 +142,7 @@ impl DeclaredTopics {
                     let answer = send_request(stream, &partitions_request(topic, *should)?).await?;
                     accepted(&answer, topic, 0)?;
                 }
-                TopicDifference::Settings { topic, changes } => alter(stream, TOPIC, topic, changes).await?,
+                TopicDifference::Settings { topic, changes, .. } => alter(stream, TOPIC, topic, changes).await?,
                 TopicDifference::NotDeleted { topic } => {
                     let answer = send_request(stream, &delete_request(topic)?).await?;
                     accepted(&answer, topic, UNKNOWN_TOPIC)?;
@@ -210,11 +230,17 @@ impl DeclaredTopic {
 }
 
 impl TopicDifference<'_> {
+    /// The declaration that restores the present settings. Topics and partitions that are added can't be taken away.
+    fn undone(&self) -> Option<Value> {
+        let Self::Settings { topic, present, .. } = self else { return None };
+        Some(json!({ "name": topic, "settings": present }))
+    }
+
     fn sentences(&self) -> Vec<String> {
         match self {
             Self::Missing(topic) => vec![format!("{} does not exist", topic.name)],
             Self::FewPartitions { topic, is, should } => vec![format!("{topic} has {is} partitions, not {should}")],
-            Self::Settings { topic, changes } => {
+            Self::Settings { topic, changes, .. } => {
                 let sentence = |(name, value): &(String, Option<String>)| match value {
                     Some(value) => format!("{topic} does not have {name}={value}"),
                     None => format!("{topic} has its own {name}"),

@@ -16,6 +16,7 @@ fn with_setting() -> Module {
     let body = Some(template("{{ {'a.b': value} | tojson }}"));
     let put = ProbeKind::Http { method: HttpMethod::Put, path: template("/set?x=1"), body, also: None };
     let setting = ServiceSetting {
+        undo: None,
         when: None,
         differences: false,
         read: ValueProbe { probe: on(ProbeOn::Any, get("")), value: expr("body.now['a.b'] | default(none)") },

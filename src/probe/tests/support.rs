@@ -77,7 +77,7 @@ pub(super) fn line(send: &str, until: &str) -> Probe {
 }
 
 pub(super) fn gate(probes: impl Into<Vec<Probe>>) -> Gate {
-    Gate { within: Duration::from_secs(9), probes: probes.into() }
+    Gate { within: Duration::from_secs(9), probes: probes.into(), heartbeats: None }
 }
 
 pub(super) fn module() -> Module {

@@ -38,7 +38,7 @@ fn seen(end: RunEnd, more: &[Event]) -> String {
     for event in more {
         report.see(event);
     }
-    let outcome = ApplyOutcome { end, done: 1, steps: 3, rolled_back: Vec::new() };
+    let outcome = ApplyOutcome::new(end, 1, 3);
     report.see(&event(9, EventKind::Ended { outcome: Box::new(outcome) }));
     report.junit("test").expect("a report")
 }

@@ -5,7 +5,7 @@ mod sentences;
 use super::style::wrapped;
 use super::words::{and, duration};
 use crate::model::{Expr, FileContent, Gate, Module, OnChange, Param, Per, Phase, Phases, Probe, Repair, Strategy};
-use sentences::{about, asked, default, hook, inline, kind, probe, requirement, source, syntax, versions};
+use sentences::{about, asked, default, heartbeats, hook, inline, kind, probe, requirement, source, syntax, versions};
 
 /// Columns of a line; expressions that are longer stay whole.
 const WIDTH: usize = 110;
@@ -283,6 +283,7 @@ fn gates(page: &mut ExplainPage, module: &Module) {
 
 fn lines(page: &mut ExplainPage, gate: &Gate) {
     gate.probes.iter().for_each(|one| page.condition(2, "", one));
+    gate.heartbeats.iter().for_each(|carried| page.line(2, heartbeats(carried.from)));
 }
 
 fn change(page: &mut ExplainPage, module: &Module) {

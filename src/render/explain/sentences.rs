@@ -2,8 +2,8 @@
 
 use super::super::words::{and, duration};
 use crate::model::{
-    AlertRule, ArtifactSource, Expr, FileFormat, Hook, HttpMethod, Module, Name, NamedNodes, Param, ParamType, Probe,
-    ProbeKind, ProbeOn, RequirementRow, SourceKind, Value, ValueProbe, Version,
+    AlertRule, ArtifactSource, Expr, FileFormat, HeartbeatOrigin, Hook, HttpMethod, Module, Name, NamedNodes, Param,
+    ParamType, Probe, ProbeKind, ProbeOn, RequirementRow, SourceKind, Value, ValueProbe, Version,
 };
 
 /// An alert: its name, when it fires, and its message.
@@ -194,6 +194,14 @@ pub(super) fn probe(probe: &Probe) -> String {
     match &probe.doc {
         Some(doc) => format!("{doc} (asks {instances} for {asked}{twice})"),
         None => format!("asks {instances} for {asked}{until}{twice}"),
+    }
+}
+
+/// What `heartbeats` in a gate asks for.
+pub(super) const fn heartbeats(from: HeartbeatOrigin) -> &'static str {
+    match from {
+        HeartbeatOrigin::Host => "the heartbeats of its host arrive, unless they did not before the run",
+        HeartbeatOrigin::All => "the heartbeats of all hosts arrive, except those that did not before the run",
     }
 }
 

@@ -1,6 +1,6 @@
 //! The list of runs.
 
-use super::{History, about, cell, done, ended, pretty, problems, unread};
+use super::{History, about, cell, done, ended, heartbeats, pretty, problems, unread};
 use crate::history::PastRun;
 use crate::render::fold;
 use crate::render::style::{Style, Tone, wrapped};
@@ -38,7 +38,8 @@ impl History {
             let header = run.header.as_ref();
             let (since, who) =
                 header.map_or(("", String::new()), |header| (&header.since, format!("{}: {}", header.who, header.why)));
-            let outcome = [Some(ended(run)), done(run)].into_iter().flatten().collect::<Vec<_>>().join(", ");
+            let counted = heartbeats(run).map(|count| format!("heartbeats: {count}"));
+            let outcome = [Some(ended(run)), done(run), counted].into_iter().flatten().collect::<Vec<_>>().join(", ");
             let cells = [&run.run, since, &who, &outcome, &fold::hosts(&run.hosts)].map(cell);
             _ = writeln!(text, "| {} |", cells.join(" | "));
         }
@@ -67,6 +68,9 @@ fn paragraph(run: &PastRun, style: Style, width: usize) -> String {
         for (name, reason) in &header.waived {
             _ = writeln!(text, "  {}", wrapped(&format!("waived {name}: {reason}"), 2, 4, width));
         }
+    }
+    if let Some(count) = heartbeats(run) {
+        _ = writeln!(text, "  heartbeats: {count}");
     }
     text.push_str(&problems(run, style, width));
     text

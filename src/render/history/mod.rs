@@ -3,6 +3,7 @@
 mod list;
 mod report;
 
+use super::heartbeats::heartbeat_count;
 use super::style::{Style, Tone, wrapped};
 use super::words::count;
 use crate::history::{PastRun, Recorded};
@@ -42,6 +43,11 @@ fn done(run: &PastRun) -> Option<String> {
     Some(format!("{done} of {} in {}", count(*steps, "step"), took_words(*took)))
 }
 
+/// `45 sent, 0 missing, longest delay 12s`; `None` if the run has counted no heartbeats.
+fn heartbeats(run: &PastRun) -> Option<String> {
+    run.outcome.as_ref()?.heartbeats.as_ref().map(heartbeat_count)
+}
+
 /// A duration with tenths where they matter: `0.3s`, `12s`, `1m30s`.
 fn took_words(took: Duration) -> String {
     match took.as_millis() {
@@ -60,13 +66,17 @@ fn about(run: &PastRun) -> Value {
     let header = run.header.as_ref();
     let waived = header.map_or(&[][..], |header| &header.waived);
     let outcome = run.outcome.as_ref().map(|outcome| {
-        json!({
+        let mut fields = json!({
             "end": outcome.end,
             "exit_code": outcome.exit,
             "done": outcome.done,
             "steps": outcome.steps,
             "took": millis(outcome.took),
-        })
+        });
+        if let Some((fields, count)) = fields.as_object_mut().zip(outcome.heartbeats) {
+            fields.insert("heartbeats".to_owned(), json!(count));
+        }
+        fields
     });
     json!({
         "run": run.run,

@@ -1,6 +1,6 @@
 //! The report of one run: how it ended, what failed, the slowest waits, and every step.
 
-use super::{History, about, cell, done, ended, millis, pretty, problems, took_words, unread};
+use super::{History, about, cell, done, ended, heartbeats, millis, pretty, problems, took_words, unread};
 use crate::history::{JournalEntry, PastRun, PastStep};
 use crate::render::style::{Style, Tone, wrapped};
 use crate::render::{fold, words};
@@ -101,6 +101,9 @@ fn head(run: &PastRun, style: Style, width: usize) -> String {
         }
     }
     line("hosts:", &fold::hosts(&run.hosts));
+    if let Some(count) = heartbeats(run) {
+        line("heartbeats:", &count);
+    }
     for (_, why) in run.splits.iter().take(STEPS) {
         line("split:", why);
     }

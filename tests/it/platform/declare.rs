@@ -58,7 +58,7 @@ fn probe(twice: bool) -> Probe {
 
 #[expect(clippy::unnecessary_wraps, reason = "the fields of a module are options")]
 fn gate(within: u64, twice: bool) -> Option<Gate> {
-    Some(Gate { within: Duration::from_secs(within), probes: vec![probe(twice)] })
+    Some(Gate { within: Duration::from_secs(within), probes: vec![probe(twice)], heartbeats: None })
 }
 
 fn module(index: usize, spec: &ServiceSpec) -> Module {

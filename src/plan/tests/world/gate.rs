@@ -19,5 +19,5 @@ pub(super) fn probe() -> Probe {
 }
 
 pub(super) fn gate(within: u64) -> Gate {
-    Gate { within: Duration::from_secs(within), probes: vec![probe()] }
+    Gate { within: Duration::from_secs(within), probes: vec![probe()], heartbeats: None }
 }

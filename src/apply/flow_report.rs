@@ -1,0 +1,141 @@
+//! What a run has cost: the heartbeats that were written during it, and what became of them.
+
+use super::flow_state::SentHeartbeats;
+use super::flow_wait::{ARRIVE, ASK_EVERY};
+use super::flow_watch::{FlowWatch, named};
+use super::gate::Wait;
+use super::outcome::{HeartbeatReport, RunEnd};
+use super::run::Run;
+use super::subject::EventSubject;
+use crate::history::HeartbeatCount;
+use crate::inventory::{HeartbeatArrivals, HeartbeatRange};
+use crate::model::HostName;
+use crate::plan::{StepId, Wave};
+use std::collections::{BTreeMap, BTreeSet};
+use tokio::time::{Instant, sleep_until};
+
+/// The heartbeats of each host.
+type SentByHost = BTreeMap<HostName, Vec<SentHeartbeats>>;
+
+impl Run<'_> {
+    /// Reads where each host is in its count when the run begins.
+    pub(super) async fn begin_heartbeat_count(&self) {
+        let Some(watch) = self.flow_watch() else { return };
+        let hosts = watch.hosts();
+        tokio::select! {
+            biased;
+            () = self.cancel.requested() => {}
+            _ = watch.read_last(&hosts) => {}
+        }
+    }
+
+    /// Counts the heartbeats of the run. `None` without a flow, and for an operator who has interrupted twice.
+    pub(super) async fn report_heartbeats(&self, end: &RunEnd) -> Option<HeartbeatReport> {
+        let watch = self.flow_watch()?;
+        tokio::select! {
+            biased;
+            () = self.cancel.forced() => None,
+            report = watch.report(end) => Some(report),
+        }
+    }
+}
+
+impl FlowWatch<'_> {
+    async fn report(&self, end: &RunEnd) -> HeartbeatReport {
+        let hosts = self.hosts();
+        let last = self.read_last(&hosts).await;
+        let sent = self.run.state().flow.sent.clone();
+        let total = sent.values().flatten().map(|one| one.range.size()).fold(0, u64::saturating_add);
+        let mut count = HeartbeatCount { sent: total, ..HeartbeatCount::default() };
+        let mut notes = Vec::new();
+        match self.await_last(&sent, &self.recovering(end)).await {
+            Ok(arrivals) => {
+                let missing = missing(&sent, &arrivals);
+                count.missing = Some(missing.values().copied().fold(0, u64::saturating_add));
+                count.longest_delay = self.longest_delay(&sent, &arrivals).await;
+                notes.extend((!missing.is_empty()).then(|| format!("missing from {}", named(missing.into_keys()))));
+            }
+            Err(why) => notes.push(format!("their arrival can't be read: {why}")),
+        }
+        let broken = self.run.state().flow.broken_before.clone().unwrap_or_default();
+        notes.extend((!broken.is_empty()).then(|| format!("before the run none arrived from {}", named(&broken))));
+        let unread: Vec<_> = self.flow.senders.keys().copied().filter(|host| !last.contains_key(*host)).collect();
+        notes.extend((!unread.is_empty()).then(|| format!("the last one can't be read on {}", named(unread))));
+        HeartbeatReport { count, notes }
+    }
+
+    /// The hosts whose heartbeats are expected to arrive again, however long the flow takes to recover.
+    fn recovering(&self, end: &RunEnd) -> BTreeSet<HostName> {
+        let state = self.run.state();
+        let stops = self.run.plan.steps.iter().any(|step| step.wave == Some(Wave::Stop));
+        let is_back = !state.rolled_back.is_empty() || state.flow.has_put_back;
+        if !stops && (*end == RunEnd::Done || is_back) { state.flow.have_worked.clone() } else { BTreeSet::new() }
+    }
+
+    /// Waits for the heartbeats that are on their way, at most for the limit of the flow. Unless the last one of a
+    /// recovering host is among them, the wait ends when none has arrived for the time after which they are late.
+    async fn await_last(
+        &self,
+        sent: &SentByHost,
+        recovering: &BTreeSet<HostName>,
+    ) -> Result<HeartbeatArrivals, String> {
+        let (step, subject) = (StepId("count heartbeats".to_owned()), self.flow.service.name.clone());
+        let wait = Wait::new(&step, EventSubject::Service(subject), ARRIVE, self.flow.within);
+        let ranges: Vec<HeartbeatRange> = sent.values().flatten().map(|one| one.range.clone()).collect();
+        let began = Instant::now();
+        let (mut advanced, mut fewest) = (began, u64::MAX);
+        loop {
+            let asked = Instant::now();
+            let answer = self.arrived(&ranges).await;
+            let (says, is_recovering) = match &answer {
+                Ok(arrivals) => {
+                    let missing = missing(sent, arrivals);
+                    let left = missing.values().copied().fold(0, u64::saturating_add);
+                    if left == 0 {
+                        return answer;
+                    }
+                    if left < fewest {
+                        (advanced, fewest) = (asked, left);
+                    }
+                    let is_behind = |one: &SentHeartbeats| arrivals.newest(&one.range.series) < one.range.last;
+                    let lacks_last = |host: &HostName| sent.get(host).and_then(|all| all.last()).is_some_and(is_behind);
+                    let is_recovering = missing.keys().any(|host| recovering.contains(*host) && lacks_last(host));
+                    (format!("{left} missing from {}", named(missing.into_keys())), is_recovering)
+                }
+                Err(why) => (why.clone(), !recovering.is_empty()),
+            };
+            let limit = began + wait.within;
+            let deadline = if is_recovering { limit } else { limit.min(advanced + self.flow.late) };
+            if asked >= deadline || self.run.cancel.is_requested() {
+                return answer;
+            }
+            self.run.tell_waiting(&wait, says, began.elapsed()).await;
+            tokio::select! {
+                () = sleep_until(wait.next_check(asked, ASK_EVERY).min(deadline)) => {}
+                () = self.run.cancel.requested() => {}
+            }
+        }
+    }
+
+    /// One request serves the hosts whose clocks agree to the second.
+    async fn longest_delay(&self, sent: &SentByHost, arrivals: &HeartbeatArrivals) -> Option<u64> {
+        let mut by_clock: BTreeMap<i64, Vec<HeartbeatRange>> = BTreeMap::new();
+        for one in sent.values().flatten().filter(|one| arrivals.by_series.contains_key(&one.range.series)) {
+            by_clock.entry(one.clock_ahead.saturating_add(500).div_euclid(1000)).or_default().push(one.range.clone());
+        }
+        let mut longest = None;
+        for (seconds_ahead, ranges) in by_clock {
+            let difference = self.heartbeats().ok()?.longest_delay(&self.flow.service.name, &ranges).await.ok()?;
+            let corrected = |difference| arrivals.corrected(difference, seconds_ahead.saturating_mul(1000));
+            longest = longest.max(difference.map(corrected));
+        }
+        longest
+    }
+}
+
+/// How many heartbeats have not arrived, for each host that has such.
+fn missing<'s>(sent: &'s SentByHost, arrivals: &HeartbeatArrivals) -> BTreeMap<&'s HostName, u64> {
+    let lacking =
+        |all: &[SentHeartbeats]| all.iter().map(|one| arrivals.lacking(&one.range)).fold(0, u64::saturating_add);
+    sent.iter().map(|(host, all)| (host, lacking(all))).filter(|(_, lacking)| *lacking > 0).collect()
+}

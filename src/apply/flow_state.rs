@@ -1,0 +1,59 @@
+//! The heartbeats that were written during a run, and the hosts whose heartbeats its gates wait for.
+
+use crate::inventory::{HeartbeatRange, WrittenHeartbeat};
+use crate::model::{HostName, Name, ServiceName};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// What a run has found out about the flow.
+#[derive(Debug, Default)]
+pub(crate) struct FlowState {
+    /// The heartbeats of each host since the run began: a range for each series, the present one last.
+    pub(super) sent: BTreeMap<HostName, Vec<SentHeartbeats>>,
+    /// The hosts whose heartbeats did not arrive before the first change; `None` until that is checked.
+    pub(super) broken_before: Option<BTreeSet<HostName>>,
+    /// The hosts whose heartbeats arrived at the last check, each with the last one that is known to have arrived.
+    pub(super) working: BTreeMap<HostName, WrittenHeartbeat>,
+    /// The hosts whose heartbeats have arrived at any check.
+    pub(super) have_worked: BTreeSet<HostName>,
+    /// At the last check only a part of the heartbeats arrived. So no single one can be expected.
+    pub(super) is_partial: bool,
+    /// The services that were changed since the last check.
+    pub(super) changed: BTreeSet<ServiceName>,
+    /// Whether a setting was put back because heartbeats had stopped.
+    pub(super) has_put_back: bool,
+    /// The settings that were written, by service. Only the first write is a canary.
+    pub(super) settings: BTreeSet<(ServiceName, Name)>,
+}
+
+/// Heartbeats of one series.
+#[derive(Debug, Clone)]
+pub(super) struct SentHeartbeats {
+    pub(super) range: HeartbeatRange,
+    /// How far the clock of their host is ahead of the controller's.
+    pub(super) clock_ahead: i64,
+}
+
+impl FlowState {
+    /// Counts the heartbeats up to the last one of a host. `is_new`: the host had none when the run began.
+    pub(super) fn count(&mut self, host: &HostName, last: &WrittenHeartbeat, is_new: bool) {
+        let sent = self.sent.entry(host.clone()).or_default();
+        if let Some(known) = sent.iter_mut().find(|known| known.range.series == last.series) {
+            known.range.last = known.range.last.max(last.number);
+            known.clock_ahead = last.clock_ahead;
+            return;
+        }
+        let first = if is_new || !sent.is_empty() { 1 } else { last.number + 1 };
+        sent.push(SentHeartbeats { range: last.range(first, last.number), clock_ahead: last.clock_ahead });
+    }
+
+    /// Notes that the heartbeats of a host have arrived, up to this one.
+    pub(super) fn confirm(&mut self, host: &HostName, last: WrittenHeartbeat) {
+        self.have_worked.insert(host.clone());
+        self.working.insert(host.clone(), last);
+    }
+
+    /// The first number of a host's present series that is not known to have arrived.
+    pub(super) fn first_unconfirmed(&self, host: &HostName, last: &WrittenHeartbeat) -> u64 {
+        self.working.get(host).filter(|known| known.series == last.series).map_or(1, |known| known.number + 1)
+    }
+}

@@ -88,6 +88,7 @@ mod search_refusals;
 mod search_security;
 mod search_tls;
 mod search_untidy;
+mod second_day;
 mod secrets;
 mod secure_init;
 mod secure_kafka;

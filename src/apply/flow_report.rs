@@ -125,7 +125,7 @@ impl FlowWatch<'_> {
         }
         let mut longest = None;
         for (seconds_ahead, ranges) in by_clock {
-            let difference = self.heartbeats().ok()?.longest_delay(&self.flow.service.name, &ranges).await.ok()?;
+            let difference = self.heartbeats().ok()?.longest_delay(self.flow, &ranges).await.ok()?;
             let corrected = |difference| arrivals.corrected(difference, seconds_ahead.saturating_mul(1000));
             longest = longest.max(difference.map(corrected));
         }

@@ -37,7 +37,7 @@ impl FlowWatch<'_> {
     }
 
     pub(super) async fn arrived(&self, ranges: &[HeartbeatRange]) -> Result<HeartbeatArrivals, String> {
-        self.heartbeats()?.arrived(&self.flow.service.name, ranges).await
+        self.heartbeats()?.arrived(self.flow, ranges).await
     }
 
     /// The hosts of the flow that take part in the run.
@@ -67,13 +67,14 @@ impl FlowWatch<'_> {
     }
 
     async fn read_host(&self, host: &HostName, after_burst: bool) -> Option<WrittenHeartbeat> {
-        let writer = &self.flow.senders.get(host)?.writer.id;
+        let sender = self.flow.senders.get(host)?;
+        let writer = &sender.writer.id;
         let observed = self.observed(writer);
         if observed.is_none_or(|seen| seen.current.is_none()) && !self.run.state().started.contains(writer) {
             return None;
         }
         let heartbeats = self.heartbeats().ok()?;
-        let last = if after_burst { heartbeats.burst(writer).await } else { heartbeats.written(writer).await };
+        let last = if after_burst { heartbeats.burst(sender).await } else { heartbeats.written(writer).await };
         let last = last.inspect_err(|why| tracing::debug!(%host, "its last heartbeat can't be read: {why}")).ok()?;
         self.run.state().flow.count(host, &last, observed.is_none_or(|seen| !seen.has_data));
         Some(last)

@@ -2,7 +2,7 @@
 
 use super::{DesiredService, Instance, Platform};
 use crate::model::{Expr, HeartbeatOrigin, HostName, Name, Value};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 /// The way of heartbeats through a platform.
@@ -10,10 +10,12 @@ use std::time::Duration;
 pub struct HeartbeatFlow<'a> {
     /// The service whose instances write them.
     pub service: &'a DesiredService,
-    /// The hosts that write heartbeats and send them on. There is at least one.
+    /// The hosts that write heartbeats and send them towards the store. There is at least one.
     pub senders: BTreeMap<&'a HostName, HeartbeatSender<'a>>,
     /// The services that carry the heartbeats of all hosts.
     pub forwarders: Vec<&'a DesiredService>,
+    /// The places in the store at which they arrive.
+    pub stores: BTreeSet<String>,
     /// The time between two heartbeats of a host.
     pub every: Duration,
     /// A heartbeat that has not arrived after this time is late.
@@ -29,32 +31,58 @@ pub struct HeartbeatSender<'a> {
     pub writer: &'a Instance,
     /// Those that send them on.
     pub carriers: Vec<&'a Instance>,
+    /// The queue that the first of these sends them to; `None` if it writes to the store.
+    pub via: Option<String>,
+}
+
+/// An instance with `heartbeats` in its gate.
+struct Carrier<'a> {
+    instance: &'a Instance,
+    from: HeartbeatOrigin,
+    via: Option<String>,
+    store: Option<String>,
+}
+
+impl<'a> Carrier<'a> {
+    fn of(instance: &'a Instance) -> Option<Self> {
+        let (from, carried) = (instance.carries()?, instance.module.healthy.as_ref()?.heartbeats.as_ref()?);
+        let name = |expr: &Expr| Some(instance.context.eval(&expr.0).ok()?.as_str()?.to_owned());
+        Some(Self {
+            instance,
+            from,
+            via: carried.via.as_ref().and_then(name),
+            store: carried.store.as_ref().and_then(name),
+        })
+    }
 }
 
 impl Platform {
-    /// Its flow; `None` unless a host writes heartbeats and sends them on.
+    /// Its flow; `None` unless a host writes heartbeats that have a way to the store.
     pub fn flow(&self) -> Option<HeartbeatFlow<'_>> {
         let service = self.services.values().find(|service| service.module.heartbeats.is_some())?;
-        let writers: BTreeMap<_, _> = self.declared_of(service).map(|writer| (&writer.id.host, writer)).collect();
+        let writers: BTreeMap<_, _> =
+            service.instances.iter().filter_map(|id| Some((&id.host, self.declared.get(id)?))).collect();
+        let carriers: Vec<Carrier<'_>> = self.declared.values().filter_map(Carrier::of).collect();
+        let of_origin = |origin| carriers.iter().filter(move |carrier| carrier.from == origin);
+        let forwarded: BTreeSet<_> = of_origin(HeartbeatOrigin::All).filter_map(|one| one.via.as_ref()).collect();
+        let reaches_store =
+            |one: &&Carrier<'_>| one.store.is_some() || one.via.iter().any(|via| forwarded.contains(via));
         let mut senders = BTreeMap::new();
-        for carrier in self.declared.values().filter(|one| one.carries() == Some(HeartbeatOrigin::Host)) {
-            let Some(&writer) = writers.get(&carrier.id.host) else { continue };
-            let new = || HeartbeatSender { writer, carriers: Vec::new() };
-            senders.entry(&carrier.id.host).or_insert_with(new).carriers.push(carrier);
+        for Carrier { instance, via, .. } in of_origin(HeartbeatOrigin::Host).filter(reaches_store) {
+            let Some(&writer) = writers.get(&instance.id.host) else { continue };
+            let new = || HeartbeatSender { writer, carriers: Vec::new(), via: via.clone() };
+            senders.entry(&writer.id.host).or_insert_with(new).carriers.push(*instance);
         }
-        let forwards = |one: &Instance| one.carries() == Some(HeartbeatOrigin::All);
-        let forwarders = self.services.values().filter(|other| self.declared_of(other).any(forwards)).collect();
+        let forwarding: BTreeSet<_> = of_origin(HeartbeatOrigin::All).map(|one| &one.instance.service).collect();
+        let forwarders = forwarding.into_iter().filter_map(|name| self.services.get(name)).collect();
+        let stores = carriers.iter().filter_map(|carrier| carrier.store.clone()).collect();
         let (section, first) = (service.module.heartbeats.as_ref()?, senders.values().next()?.writer);
         let duration = |param: &Name| match first.params.get(param) {
             Some(Value::Duration(millis)) => Some(Duration::from_millis(*millis)),
             _ => None,
         };
         let (every, late, within) = (duration(&section.every)?, duration(&section.late)?, duration(&section.within)?);
-        Some(HeartbeatFlow { service, senders, forwarders, every, late, within })
-    }
-
-    fn declared_of<'a>(&'a self, service: &'a DesiredService) -> impl Iterator<Item = &'a Instance> {
-        service.instances.iter().filter_map(|id| self.declared.get(id))
+        Some(HeartbeatFlow { service, senders, forwarders, stores, every, late, within })
     }
 }
 

@@ -6,7 +6,7 @@ use super::{
     LogReader, NO_HEARTBEATS, ObservationRequest, Op, ProcessState, ProcessWatch, Question, Services, SigningRequests,
     SilenceRequest, ToolStreams, WantedJournals, WorkLeft,
 };
-use crate::desired::{DesiredHost, DesiredJob, DesiredTool, Instance};
+use crate::desired::{DesiredHost, DesiredJob, DesiredTool, HeartbeatFlow, HeartbeatSender, Instance};
 use crate::history::JournalText;
 use crate::inventory::{
     DiskUse, FoundProcess, HeartbeatArrivals, HeartbeatRange, HostObservation, ValueReading, Verdict, WrittenHeartbeat,
@@ -325,15 +325,15 @@ impl Heartbeats for MaskedServices {
         self.unmasked_heartbeats()?.written(writer).await.map_err(|why| self.masker.masked(why))
     }
 
-    async fn burst(&self, writer: &InstanceId) -> Result<WrittenHeartbeat, String> {
-        self.unmasked_heartbeats()?.burst(writer).await.map_err(|why| self.masker.masked(why))
+    async fn burst(&self, sender: &HeartbeatSender<'_>) -> Result<WrittenHeartbeat, String> {
+        self.unmasked_heartbeats()?.burst(sender).await.map_err(|why| self.masker.masked(why))
     }
 
-    async fn arrived(&self, service: &ServiceName, ranges: &[HeartbeatRange]) -> Result<HeartbeatArrivals, String> {
-        self.unmasked_heartbeats()?.arrived(service, ranges).await.map_err(|why| self.masker.masked(why))
+    async fn arrived(&self, flow: &HeartbeatFlow<'_>, ranges: &[HeartbeatRange]) -> Result<HeartbeatArrivals, String> {
+        self.unmasked_heartbeats()?.arrived(flow, ranges).await.map_err(|why| self.masker.masked(why))
     }
 
-    async fn longest_delay(&self, service: &ServiceName, ranges: &[HeartbeatRange]) -> Result<Option<i64>, String> {
-        self.unmasked_heartbeats()?.longest_delay(service, ranges).await.map_err(|why| self.masker.masked(why))
+    async fn longest_delay(&self, flow: &HeartbeatFlow<'_>, ranges: &[HeartbeatRange]) -> Result<Option<i64>, String> {
+        self.unmasked_heartbeats()?.longest_delay(flow, ranges).await.map_err(|why| self.masker.masked(why))
     }
 }

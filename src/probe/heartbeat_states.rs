@@ -29,7 +29,7 @@ pub async fn heartbeat_states(
     let periods: Vec<_> = written.iter().flatten().map(|last| periods_of(flow, last)).collect();
     let arrivals = try_join_all((0..3).map(|period| {
         let ranges: Vec<_> = periods.iter().filter_map(|ranges| ranges.get(period).cloned()).collect();
-        async move { heartbeats.arrived(&flow.service.name, &ranges).await }
+        async move { heartbeats.arrived(flow, &ranges).await }
     }));
     let arrivals = arrivals.await;
     let state = |(host, last): (&&HostName, &Result<WrittenHeartbeat, String>)| match (last, &arrivals) {

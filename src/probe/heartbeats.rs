@@ -3,9 +3,10 @@
 use super::scope::ProbeScope;
 use super::services::Prober;
 use super::values::ask;
+use crate::desired::{HeartbeatFlow, HeartbeatSender};
 use crate::host::Heartbeats;
 use crate::inventory::{ArrivedHeartbeats, HeartbeatArrivals, HeartbeatRange, WrittenHeartbeat, printable};
-use crate::model::{HeartbeatSection, InstanceId, ServiceName, ValueProbe};
+use crate::model::{HeartbeatSection, InstanceId, Module, ValueProbe};
 use async_trait::async_trait;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -50,62 +51,66 @@ async fn read<T: DeserializeOwned>(
     Ok(TimedValue { value: serde_json::from_value(value).map_err(wrong)?, asked: before..=scope.source.now() })
 }
 
-/// The scopes of the requests about some ranges.
-fn with_ranges<'a>(scope: &ProbeScope<'a>, ranges: &[HeartbeatRange]) -> Vec<ProbeScope<'a>> {
-    let ranges: Vec<&HeartbeatRange> = ranges.iter().filter(|range| range.size() > 0).collect();
-    let with_names = |some: &[&HeartbeatRange]| ProbeScope {
-        names: [("ranges".to_owned(), json!(some))].into_iter().collect(),
-        ..scope.clone()
-    };
-    ranges.chunks(RANGES_AT_ONCE).map(with_names).collect()
+fn section_of(module: &Module) -> Result<&HeartbeatSection, String> {
+    module.heartbeats.as_ref().ok_or_else(|| format!("module {} writes no heartbeats", module.name.value))
+}
+
+async fn last_heartbeat(node: &str, probe: &ValueProbe, scope: &ProbeScope<'_>) -> Result<WrittenHeartbeat, String> {
+    let last = read::<WrittenHeartbeat>(node, probe, scope).await?;
+    if last.value.number >= WrittenHeartbeat::HIGHEST || last.value.series.len() > LONGEST {
+        return Err(format!("the value of `{node}`: its number or its series is too long"));
+    }
+    Ok(WrittenHeartbeat { clock_ahead: last.ahead(last.value.clock), ..last.value })
 }
 
 impl Prober {
-    async fn last_heartbeat(&self, writer: &InstanceId, after_burst: bool) -> Result<WrittenHeartbeat, String> {
-        let instance = self.instance_now(writer).ok_or_else(|| format!("{writer} is not declared"))?;
-        let section = instance.module.heartbeats.as_ref().ok_or_else(|| format!("{writer} writes no heartbeats"))?;
-        let burst = section.burst.as_ref().filter(|_| after_burst);
-        let (node, probe) = burst.map_or(("written", &section.written), |burst| ("burst", burst));
-        let last = read::<WrittenHeartbeat>(node, probe, &self.scope(vec![instance], Some(instance))).await?;
-        if last.value.number >= WrittenHeartbeat::HIGHEST || last.value.series.len() > LONGEST {
-            return Err(format!("{writer}: the number or the series of its last heartbeat is too long"));
-        }
-        Ok(WrittenHeartbeat { clock_ahead: last.ahead(last.value.clock), ..last.value })
+    /// The section of an instance that writes heartbeats, and the scope of a request to it alone.
+    fn heartbeat_writer(&self, id: &InstanceId) -> Result<(&HeartbeatSection, ProbeScope<'_>), String> {
+        let instance = self.instance_now(id).ok_or_else(|| format!("{id} is not declared"))?;
+        Ok((section_of(&instance.module)?, self.scope(vec![instance], Some(instance))))
     }
 
-    fn heartbeat_section(&self, service: &ServiceName) -> Result<(&HeartbeatSection, ProbeScope<'_>), String> {
-        let declared = self.service(service)?;
-        let section = declared.module.heartbeats.as_ref().ok_or_else(|| format!("{service} writes no heartbeats"))?;
-        Ok((section, self.scope(self.members(declared, false), None)))
+    /// The scope of each request about some ranges.
+    fn range_scopes(&self, flow: &HeartbeatFlow<'_>, ranges: &[HeartbeatRange]) -> Result<Vec<ProbeScope<'_>>, String> {
+        let scope = self.scope(self.members(self.service(&flow.service.name)?, false), None);
+        let ranges: Vec<&HeartbeatRange> = ranges.iter().filter(|range| range.size() > 0).collect();
+        let with_names = |some: &[&HeartbeatRange]| {
+            let names = [("ranges".to_owned(), json!(some)), ("stores".to_owned(), json!(flow.stores))];
+            ProbeScope { names: names.into_iter().collect(), ..scope.clone() }
+        };
+        Ok(ranges.chunks(RANGES_AT_ONCE).map(with_names).collect())
     }
 }
 
 #[async_trait]
 impl Heartbeats for Prober {
     async fn written(&self, writer: &InstanceId) -> Result<WrittenHeartbeat, String> {
-        self.last_heartbeat(writer, false).await
+        let (section, scope) = self.heartbeat_writer(writer)?;
+        last_heartbeat("written", &section.written, &scope).await
     }
 
-    async fn burst(&self, writer: &InstanceId) -> Result<WrittenHeartbeat, String> {
-        self.last_heartbeat(writer, true).await
+    async fn burst(&self, sender: &HeartbeatSender<'_>) -> Result<WrittenHeartbeat, String> {
+        let (section, mut scope) = self.heartbeat_writer(&sender.writer.id)?;
+        let Some(burst) = &section.burst else { return self.written(&sender.writer.id).await };
+        scope.names.insert("via".to_owned(), json!(sender.via));
+        last_heartbeat("burst", burst, &scope).await
     }
 
-    async fn arrived(&self, service: &ServiceName, ranges: &[HeartbeatRange]) -> Result<HeartbeatArrivals, String> {
-        let (section, scope) = self.heartbeat_section(service)?;
+    async fn arrived(&self, flow: &HeartbeatFlow<'_>, ranges: &[HeartbeatRange]) -> Result<HeartbeatArrivals, String> {
+        let probe = &section_of(&flow.service.module)?.arrived;
         let mut arrivals = HeartbeatArrivals::default();
-        for scope in with_ranges(&scope, ranges) {
-            let answer = read::<StoreAnswer>("arrived", &section.arrived, &scope).await?;
+        for scope in self.range_scopes(flow, ranges)? {
+            let answer = read::<StoreAnswer>("arrived", probe, &scope).await?;
             arrivals.clock_ahead = answer.ahead(answer.value.clock);
             arrivals.by_series.extend(answer.value.series.into_iter().map(|row| (row.series.clone(), row)));
         }
         Ok(arrivals)
     }
 
-    async fn longest_delay(&self, service: &ServiceName, ranges: &[HeartbeatRange]) -> Result<Option<i64>, String> {
-        let (section, scope) = self.heartbeat_section(service)?;
-        let Some(probe) = &section.longest_delay else { return Ok(None) };
+    async fn longest_delay(&self, flow: &HeartbeatFlow<'_>, ranges: &[HeartbeatRange]) -> Result<Option<i64>, String> {
+        let Some(probe) = &section_of(&flow.service.module)?.longest_delay else { return Ok(None) };
         let mut longest = None;
-        for scope in with_ranges(&scope, ranges) {
+        for scope in self.range_scopes(flow, ranges)? {
             longest = longest.max(read::<Option<i64>>("longest-delay", probe, &scope).await?.value);
         }
         Ok(longest)

@@ -4,9 +4,10 @@ use super::SimCluster;
 use super::faults::{FlowCause, FlowFault, FlowPart};
 use super::sim_flow::{HeartbeatFate, SimHeartbeat, millis};
 use super::world::SimWorld;
+use crate::desired::{HeartbeatFlow, HeartbeatSender};
 use crate::host::Heartbeats;
 use crate::inventory::{ArrivedHeartbeats, HeartbeatArrivals, HeartbeatRange, WrittenHeartbeat};
-use crate::model::{HostName, InstanceId, ServiceName};
+use crate::model::{HostName, InstanceId};
 use async_trait::async_trait;
 use std::collections::BTreeSet;
 
@@ -119,9 +120,9 @@ impl Heartbeats for SimCluster {
         self.world().settled().last_heartbeat(&writer.host)
     }
 
-    async fn burst(&self, writer: &InstanceId) -> Result<WrittenHeartbeat, String> {
+    async fn burst(&self, sender: &HeartbeatSender<'_>) -> Result<WrittenHeartbeat, String> {
         self.alive().await;
-        let mut world = self.world();
+        let (mut world, writer) = (self.world(), &sender.writer.id);
         let written = world.settled().clock();
         if let Some(series) = world.flow.present(&writer.host) {
             let new = |number| SimHeartbeat { written, is_large: number < BURST, fate: HeartbeatFate::Waits };
@@ -130,7 +131,7 @@ impl Heartbeats for SimCluster {
         world.last_heartbeat(&writer.host)
     }
 
-    async fn arrived(&self, _: &ServiceName, ranges: &[HeartbeatRange]) -> Result<HeartbeatArrivals, String> {
+    async fn arrived(&self, _: &HeartbeatFlow<'_>, ranges: &[HeartbeatRange]) -> Result<HeartbeatArrivals, String> {
         self.alive().await;
         let mut world = self.world();
         let world = &*world.settled();
@@ -144,7 +145,7 @@ impl Heartbeats for SimCluster {
         Ok(HeartbeatArrivals { by_series: ranges.iter().filter_map(row).collect(), clock_ahead: 0 })
     }
 
-    async fn longest_delay(&self, _: &ServiceName, ranges: &[HeartbeatRange]) -> Result<Option<i64>, String> {
+    async fn longest_delay(&self, _: &HeartbeatFlow<'_>, ranges: &[HeartbeatRange]) -> Result<Option<i64>, String> {
         let world = self.world();
         let all = ranges.iter().flat_map(|range| world.flow.arrived(range));
         Ok(all

@@ -20,9 +20,9 @@ node! {
         /// The last heartbeat of an instance: a map with `series`, `number`, `time`, and the `clock` of the host.
         written: ValueProbe = child("written", value_probe())
             .needed("`heartbeats` needs `written`", "no `written`", "add written { exec … value=\"…\"; }"),
-        /// Makes an instance write heartbeats that test every way, and then tells the same as `written`.
-        burst: Option<ValueProbe> = child("burst", value_probe()).optional(),
-        /// What has arrived of `ranges`: a map with the `clock` of the store, and the list `series`.
+        /// Makes an instance write heartbeats that test every way through `via`, and then tells the same as `written`.
+        burst: Option<ValueProbe> = child("burst", value_probe_for(Use::BURST)).optional(),
+        /// What has arrived of `ranges` in `stores`: a map with the `clock` of the store, and the list `series`.
         arrived: ValueProbe = child("arrived", value_probe_for(Use::RANGES))
             .needed("`heartbeats` needs `arrived`", "no `arrived`", "add arrived { http … value=\"…\"; }"),
         /// The most milliseconds between the writing and the arrival of a heartbeat in `ranges`, or `none`.

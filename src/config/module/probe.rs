@@ -57,8 +57,9 @@ pub(crate) struct Use {
 
 impl Use {
     pub(crate) const GATE: Self = Self { sent: &[], judged: names::ANSWER };
+    pub(super) const BURST: Self = Self { sent: &["via"], judged: names::ANSWER };
     pub(super) const CONSEQUENCE: Self = Self { sent: &["written"], judged: names::ANSWER };
-    pub(super) const RANGES: Self = Self { sent: &["ranges"], judged: names::ANSWER };
+    pub(super) const RANGES: Self = Self { sent: &["ranges", "stores"], judged: names::ANSWER };
     pub(super) const REASON: Self = Self { sent: &["row", "value"], judged: names::ANSWER };
     pub(super) const SILENCE: Self = Self { sent: names::SILENCE, judged: names::ANSWER };
     pub(super) const STUCK: Self = Self { sent: names::LEFT, judged: names::STUCK };
@@ -266,6 +267,10 @@ node! {
         from: HeartbeatOrigin = prop("from", one_of(HeartbeatOrigin::WORDS)).needed(),
         /// Whether it carries them.
         when: Option<Expr> = prop("when", expr(&[])).optional("always"),
+        /// The name of the queue between a host and those that carry the heartbeats of all hosts, or `none`.
+        via: Option<Expr> = prop("via", expr(&[])).optional("none"),
+        /// The name of the place in the store that it writes them to, or `none`.
+        store: Option<Expr> = prop("store", expr(&[])).optional("none"),
     }
 }
 

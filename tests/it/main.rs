@@ -44,6 +44,7 @@ mod gate;
 mod gates;
 mod golden;
 mod graph;
+mod heartbeats;
 mod held;
 mod history;
 mod hostile;

@@ -1,0 +1,225 @@
+//! A change under which lines stop arriving goes back, and no other change does.
+
+use super::flow::{applied, applied_with, blocked, blocked_by, changed, edited, flowing, host, id, name};
+use crate::platform::drive::{How, paused, settle};
+use es_cluster::model::ServiceName;
+use es_cluster::plan::{ActionKind, PlanOptions};
+use es_cluster::sim::{Behaviour, Crash, Effect, FaultTime, Faults, FlowCause, FlowPart, SimCluster};
+use serde_json::Value;
+use std::time::Duration;
+
+fn queue() -> ServiceName {
+    ServiceName::new("queue").expect("a name")
+}
+
+#[test]
+fn a_canary_of_any_service_that_stops_any_part_of_the_lines_goes_back() {
+    let canaries =
+        [("queue", "node1"), ("store", "node1"), ("forwarder", "node2"), ("sender", "app1"), ("writer", "app1")];
+    paused(async {
+        let before = flowing().await;
+        for (role, on) in canaries {
+            for part in [FlowPart::All, FlowPart::Host(host("app3")), FlowPart::OneIn(6), FlowPart::Large] {
+                let (cluster, platform) = (before.fork(), changed(role));
+                cluster.set_faults(blocked_by(&platform, role, part.clone()));
+                let run = applied(&cluster, &platform).await;
+                let failure = run.failure();
+                assert!(failure.why.contains("lines do not arrive"), "{role} {part:?}: {failure:?}");
+                assert_eq!(failure.action, Some(ActionKind::Soak));
+                assert_eq!(run.outcome.as_ref().expect("an end").rolled_back, [id(role, on)], "{part:?}");
+                assert_eq!(run.disturbed(), [id(role, on)].into(), "{part:?}");
+                assert_eq!(run.heartbeats().count.missing, Some(0), "{role} {part:?}: they arrive after the rollback");
+            }
+        }
+    });
+}
+
+#[test]
+fn restarts_that_only_delay_lines_pass_also_of_a_single_node() {
+    paused(async {
+        let before = flowing().await;
+        for role in ["queue", "store", "forwarder", "sender", "writer"] {
+            let run = applied(&before.fork(), &changed(role)).await;
+            run.assert_done();
+            assert_eq!((run.heartbeats().count.missing, run.warned().as_str()), (Some(0), ""), "{role}");
+        }
+    });
+}
+
+#[test]
+fn a_backlog_that_shrinks_is_waited_for_beyond_the_limit() {
+    paused(async {
+        let cluster =
+            SimCluster::new(&edited(&[]), Behaviour { start: Duration::from_secs(50), ..Behaviour::default() }, 1);
+        applied(&cluster, &edited(&[])).await.assert_done();
+        settle(&cluster).await;
+        cluster.set_faults(Faults { slow_flow: Duration::from_secs(2), ..Faults::default() });
+        let impatient = edited(&[("/* store */", r#"word "b";"#), ("/* writer */", r#"within "10s";"#)]);
+        applied(&cluster, &impatient).await.assert_done();
+    });
+}
+
+#[test]
+fn a_later_sender_that_stops_its_own_lines_fails_its_gate() {
+    paused(async {
+        let (cluster, platform) = (flowing().await, changed("sender"));
+        let second = platform.declared[&id("sender", "app2")].content_generation;
+        assert_ne!(second, platform.declared[&id("sender", "app1")].content_generation);
+        cluster.set_faults(blocked(FlowCause::Generation(second), FlowPart::Host(host("app2"))));
+        let run = applied(&cluster, &platform).await;
+        assert_eq!(run.failure().action, Some(ActionKind::AwaitHealthy));
+        assert_eq!(run.outcome.expect("an end").rolled_back, [id("sender", "app2")]);
+    });
+}
+
+#[test]
+fn a_live_setting_that_stops_large_messages_is_put_back() {
+    paused(async {
+        let cluster = flowing().await;
+        cluster.set_setting(&queue(), &name("limit"), "large".into());
+        cluster.set_faults(blocked(FlowCause::Setting("small".into()), FlowPart::Large));
+        let run = applied(&cluster, &edited(&[("/* queue */", r#"limit "small";"#)])).await;
+        assert!(run.failure().then.contains("the setting limit of queue was put back"), "{:?}", run.failure());
+        assert_eq!(cluster.setting(&queue(), &name("limit")), "large");
+        assert_eq!(run.heartbeats().count.missing, Some(0));
+    });
+}
+
+#[test]
+fn another_setting_is_put_back_by_its_undo_or_is_named() {
+    paused(async {
+        let before = flowing().await;
+        for (setting, value, then) in [("rights", "revoked", "was put back"), ("format", "new", "can't be put back")] {
+            let cluster = before.fork();
+            cluster.set_setting(&queue(), &name(setting), "outdated".into());
+            cluster.set_setting(&queue(), &name("earlier-rights"), "granted".into());
+            cluster.set_faults(blocked(FlowCause::Setting(value.into()), FlowPart::All));
+            let run = applied(&cluster, &edited(&[])).await;
+            assert!(run.failure().then.contains(then), "{:?}", run.failure());
+            let written = run.trace.iter().filter_map(|traced| match &traced.effect {
+                Effect::Setting { value, .. } => Some(value.clone()),
+                _ => None,
+            });
+            let undone = (setting == "rights").then_some("granted");
+            assert_eq!(written.collect::<Vec<Value>>(), [value].into_iter().chain(undone).collect::<Vec<_>>());
+        }
+    });
+}
+
+#[test]
+fn what_was_broken_before_the_run_blocks_no_change_and_is_named() {
+    let parts = [
+        (FlowPart::All, "heartbeats from app1, app2, app3 do not arrive before the first change"),
+        (FlowPart::Host(host("app1")), "heartbeats from app1 do not arrive before the first change"),
+        (FlowPart::OneIn(6), "only a part of the heartbeats arrives"),
+        (FlowPart::Large, "only a part of the heartbeats arrives"),
+    ];
+    paused(async {
+        let before = flowing().await;
+        for (part, warning) in parts {
+            for role in ["queue", "sender", "forwarder"] {
+                let cluster = before.fork();
+                cluster.set_faults(blocked(FlowCause::Always, part.clone()));
+                let run = applied(&cluster, &changed(role)).await;
+                run.assert_done();
+                assert!(run.warned().contains(warning), "{role} {part:?}: {}", run.warned());
+                assert!(run.heartbeats().count.missing > Some(0));
+            }
+        }
+    });
+}
+
+#[test]
+fn a_broken_host_does_not_hide_a_canary_that_breaks_the_others() {
+    paused(async {
+        let (cluster, platform) = (flowing().await, changed("queue"));
+        let mut faults = blocked_by(&platform, "queue", FlowPart::Host(host("app3")));
+        faults.flow.extend(blocked(FlowCause::Always, FlowPart::Host(host("app1"))).flow);
+        cluster.set_faults(faults);
+        assert!(applied(&cluster, &platform).await.failure().why.contains("missing from app3"));
+    });
+}
+
+#[test]
+fn a_repair_passes_and_its_report_counts_the_lines_that_it_lets_through() {
+    paused(async {
+        let cluster = flowing().await;
+        cluster.set_faults(blocked_by(&edited(&[]), "store", FlowPart::All));
+        settle(&cluster).await;
+        let run = applied(&cluster, &changed("store")).await;
+        run.assert_done();
+        assert_eq!(run.heartbeats().count.missing, Some(0));
+        assert_eq!(run.heartbeats().notes, ["before the run none arrived from app1, app2, app3"]);
+    });
+}
+
+#[test]
+fn a_host_that_is_lost_during_the_run_fails_no_canary() {
+    paused(async {
+        let (cluster, platform) = (flowing().await, changed("store"));
+        let unreachable = [(host("app3"), Duration::from_secs(6))].into();
+        cluster.set_faults(Faults { unreachable, ..Faults::default() });
+        let run = applied(&cluster, &platform).await;
+        run.assert_done();
+        assert!(run.warned().contains("no new heartbeat can be read on app3"), "{}", run.warned());
+    });
+}
+
+#[test]
+fn the_first_start_waits_for_the_first_heartbeats() {
+    paused(async {
+        let cluster = SimCluster::new(&edited(&[]), Behaviour::default(), 1);
+        let broken = cluster.fork();
+        let run = applied(&cluster, &edited(&[])).await;
+        run.assert_done();
+        assert!(run.heartbeats().count.sent > 0 && run.warned().is_empty(), "{}", run.warned());
+        broken.set_faults(blocked(FlowCause::Always, FlowPart::Host(host("app2"))));
+        assert!(applied(&broken, &edited(&[])).await.failure().why.contains("missing from app2"));
+    });
+}
+
+#[test]
+fn the_canary_of_a_lost_run_does_not_pass_for_an_older_fault() {
+    paused(async {
+        let (before, platform) = (flowing().await, changed("queue"));
+        let faults = blocked_by(&platform, "queue", FlowPart::All);
+        for at in 0.. {
+            let cluster = before.fork();
+            cluster.set_faults(Faults { crash: Some(Crash { at, when: FaultTime::After }), ..faults.clone() });
+            let lost = applied(&cluster, &platform).await;
+            assert!(lost.outcome.is_none(), "it is lost before its canary has started");
+            if !lost.trace.iter().any(|traced| matches!(traced.effect, Effect::Start { .. })) {
+                continue;
+            }
+            cluster.set_faults(faults.clone());
+            settle(&cluster).await;
+            let run = applied(&cluster, &platform).await;
+            assert_eq!(run.outcome.as_ref().expect("an end").rolled_back, [id("queue", "node1")], "{}", run.report());
+            return;
+        }
+    });
+}
+
+#[test]
+fn a_waiver_lets_a_change_interrupt_the_lines_and_they_are_still_counted() {
+    paused(async {
+        let (cluster, platform) = (flowing().await, changed("queue"));
+        cluster.set_faults(blocked_by(&platform, "queue", FlowPart::All));
+        let waivers = [(name("writer.heartbeats"), "another topic".to_owned())].into();
+        let run =
+            applied_with(&cluster, &platform, &PlanOptions { waivers, ..PlanOptions::default() }, &How::default())
+                .await;
+        run.assert_done();
+        assert!(run.plan.warnings.is_empty() && run.heartbeats().count.missing > Some(0));
+    });
+}
+
+#[test]
+fn a_platform_whose_lines_have_no_way_to_the_store_has_no_flow() {
+    paused(async {
+        let platform = edited(&[("forwarder on=", "/- forwarder on=")]);
+        let run = applied(&SimCluster::new(&platform, Behaviour::default(), 1), &platform).await;
+        run.assert_done();
+        assert!(!serde_json::to_string(&run.events).expect("JSON").contains("heartbeats"));
+    });
+}

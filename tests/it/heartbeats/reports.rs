@@ -1,0 +1,216 @@
+//! The heartbeats of a run in its last lines, its events, its test report and its journal; and those in `status`.
+
+use super::flow::{applied, applied_with, blocked, blocked_by, changed, edited, flowing, host, id, name, status};
+use crate::platform::drive::{Applied, How, observe, paused, settle};
+use es_cluster::apply::{self, Cancel, RunEnd};
+use es_cluster::history::{Journal, JournalText, runs};
+use es_cluster::inventory::HeartbeatState;
+use es_cluster::model::TransportKind;
+use es_cluster::plan::{
+    MaintenanceRequest, MaintenanceWork, PlanInput, PlanOptions, Request, Target, plan_maintenance,
+};
+use es_cluster::progress::{self, ProgressStyle};
+use es_cluster::render::{History, heartbeat_count};
+use es_cluster::sim::{Effect, Faults, FlowCause, FlowFault, FlowPart, SimCluster};
+use serde_json::{Value, json};
+use std::time::Duration;
+use tokio::sync::mpsc;
+
+fn dropping(cause: FlowCause) -> Faults {
+    Faults { flow: vec![FlowFault { cause, part: FlowPart::OneIn(5), drops: true }], ..Faults::default() }
+}
+
+/// What `esapply` prints for people and for programs, and its JUnit report.
+async fn shown(run: &Applied) -> [String; 3] {
+    let (sender, receiver) = mpsc::channel(run.events.len());
+    run.events.iter().for_each(|event| sender.try_send(event.clone()).expect("room"));
+    drop(sender);
+    let (mut text, mut json) = (Vec::new(), Vec::new());
+    let report = progress::run(receiver, ProgressStyle::Plain, &mut text, Some(&mut json), None).await;
+    let [text, json] = [text, json].map(|bytes| String::from_utf8(bytes).expect("text"));
+    [text, json, report.junit("flow").expect("a report")]
+}
+
+fn history_of(lines: Vec<String>) -> History {
+    let journal = Journal::read(&host("node1"), &JournalText { run: "r".to_owned(), lines, complete: true });
+    History { cluster: "flow".to_owned(), runs: runs(vec![journal]), unread: Vec::new() }
+}
+
+#[test]
+fn dropped_heartbeats_are_counted_in_every_report() {
+    paused(async {
+        let (cluster, platform) = (flowing().await, changed("queue"));
+        let canary = platform.declared[&id("queue", "node1")].content_generation;
+        cluster.set_faults(dropping(FlowCause::Generation(canary)));
+        let (written_before, _) = cluster.heartbeat_totals();
+        let run = applied(&cluster, &platform).await;
+        let ((written, dropped), count) = (cluster.heartbeat_totals(), run.heartbeats().count);
+        assert!(dropped > 0 && count.missing == Some(dropped), "{count:?}, {dropped} dropped");
+        assert!(dropped < count.sent && count.sent <= written - written_before, "{count:?}");
+
+        let line = format!("heartbeats: {}", heartbeat_count(&count));
+        assert!(line.starts_with(&format!("heartbeats: {} sent, {dropped} missing, longest delay ", count.sent)));
+        let [text, events, junit] = shown(&run).await;
+        let last_lines: Vec<&str> = text.lines().rev().take(3).collect();
+        assert_eq!(last_lines[1..], ["  missing from app1, app2, app3", line.as_str()], "{text}");
+        let ended: Value = serde_json::from_str(events.lines().last().expect("an event")).expect("JSON");
+        assert_eq!(ended["outcome"]["heartbeats"]["missing"], dropped);
+        assert!(
+            junit.contains(&format!("<failure type=\"missing\" message=\"{}\"", heartbeat_count(&count))),
+            "{junit}"
+        );
+
+        let journal = run.trace.iter().filter_map(|traced| match &traced.effect {
+            Effect::Recorded { host, line } if host.as_str() == "node1" => Some(line.clone()),
+            _ => None,
+        });
+        let history = history_of(journal.collect());
+        assert!(history.text(false, 200).contains(&line) && history.report(false, 200).contains(&line));
+        let listed: Value = serde_json::from_str(&history.json()).expect("JSON");
+        assert_eq!(listed["runs"][0]["outcome"]["heartbeats"], json!(count));
+    });
+}
+
+/// Earlier releases ignore a field that they don't know, as this one does.
+#[test]
+fn a_journal_is_read_without_heartbeats_and_with_further_fields() {
+    let outcome = json!({ "record": "outcome", "at": 5, "end": "done", "exit": 0, "done": 1, "steps": 1, "later": {} });
+    let history = history_of(vec![outcome.to_string()]);
+    assert!(history.text(false, 200).contains("1 of 1 step") && !history.json().contains("heartbeats"));
+}
+
+#[test]
+fn the_longest_delay_is_that_of_the_outage_whatever_the_clocks_of_the_hosts_say() {
+    paused(async {
+        let before = flowing().await;
+        let mut delays = Vec::new();
+        for ahead in [0, 3_600_000, -3_600_000] {
+            let cluster = before.fork();
+            cluster.set_faults(Faults { clock_ahead: [(host("app2"), ahead)].into(), ..Faults::default() });
+            let run = applied(&cluster, &changed("store")).await;
+            run.assert_done();
+            delays.push(run.heartbeats().count.longest_delay.expect("a delay"));
+            assert!(
+                status(&cluster).await.heartbeats.expect("a flow").hosts.iter().all(|one| one.delay < Some(10_000))
+            );
+        }
+        // The simulated store takes a second to stop, and three to start.
+        assert!(delays.iter().all(|delay| (1000..6000).contains(delay)), "{delays:?}");
+    });
+}
+
+#[test]
+fn a_host_that_counts_from_1_again_has_lost_nothing() {
+    paused(async {
+        let (cluster, platform) = (flowing().await, changed("queue"));
+        let purge = async {
+            tokio::time::sleep(Duration::from_secs(7)).await;
+            cluster.purge_heartbeats(&host("app2"));
+        };
+        let (run, ()) = tokio::join!(applied(&cluster, &platform), purge);
+        run.assert_done();
+        assert_eq!(run.heartbeats().count.missing, Some(0));
+        assert!(status(&cluster).await.heartbeats.is_some_and(|heartbeats| heartbeats.healthy));
+    });
+}
+
+#[test]
+fn restarts_and_rollbacks_report_their_heartbeats() {
+    paused(async {
+        let (cluster, platform) = (flowing().await, changed("queue"));
+        applied(&cluster, &platform).await.assert_done();
+        for request in [Request::Rollback, Request::Restart { since: 0 }] {
+            let only = vec![Target::parse("queue", &platform).expect("a target")];
+            let options = PlanOptions { request: Some(request), only, ..PlanOptions::default() };
+            let cluster = cluster.fork();
+            let run = applied_with(&cluster, &platform, &options, &How::default()).await;
+            run.assert_done();
+            assert!(run.heartbeats().count.sent > 0 && run.heartbeats().count.missing == Some(0), "{request:?}");
+        }
+    });
+}
+
+async fn maintained(cluster: &SimCluster) -> apply::ApplyOutcome {
+    let mut platform = edited(&[]);
+    platform.hosts.values_mut().for_each(|host| host.transport = TransportKind::Ssh);
+    let targets = ["app1", "app2"].map(str::to_owned).into();
+    let request = MaintenanceRequest {
+        work: Some(MaintenanceWork { targets, command: vec!["upgrade".to_owned()], reboot: true }),
+        number: None,
+        controller_boot_id: None,
+        command_within: Duration::from_mins(1),
+        boot_within: Duration::from_mins(1),
+        canary_only: false,
+    };
+    let (inventory, options) = (observe(cluster, &platform).await, PlanOptions::default());
+    let plan = plan_maintenance(&PlanInput { platform: &platform, inventory: &inventory, options: &options }, &request);
+    let (events, _unread) = mpsc::channel(1 << 14);
+    apply::maintain(&plan, &platform, &inventory, cluster, How::default().options(9), events, Cancel::new()).await
+}
+
+#[test]
+fn a_maintenance_reports_its_heartbeats_and_stops_at_a_host_that_loses_them() {
+    paused(async {
+        let cluster = flowing().await;
+        let outcome = maintained(&cluster.fork()).await;
+        assert_eq!((outcome.end, outcome.heartbeats.expect("a report").count.missing), (RunEnd::Done, Some(0)));
+
+        let cluster = cluster.fork();
+        cluster.set_faults(blocked(FlowCause::Setting("patched".into()), FlowPart::Host(host("app1"))));
+        let patch = async {
+            while cluster.ready().contains(&id("sender", "app1")) {
+                tokio::time::sleep(Duration::from_millis(100)).await;
+            }
+            cluster.set_setting(&edited(&[]).flow().expect("a flow").service.name, &name("os"), "patched".into());
+        };
+        let (outcome, ()) = tokio::join!(maintained(&cluster), patch);
+        assert!(
+            matches!(&outcome.end, RunEnd::Failed { bundle } if bundle.why.contains("missing from app1")),
+            "{outcome:?}"
+        );
+    });
+}
+
+#[test]
+fn an_interrupt_ends_the_wait_for_a_canary_and_leaves_it_on_trial() {
+    paused(async {
+        let (cluster, platform, cancel) = (flowing().await, changed("queue"), Cancel::new());
+        cluster.set_faults(blocked_by(&platform, "queue", FlowPart::All));
+        let interrupt = async {
+            tokio::time::sleep(Duration::from_mins(1)).await;
+            cancel.request();
+        };
+        let (options, how) = (PlanOptions::default(), How::interrupted(cancel.clone()));
+        let (run, ()) = tokio::join!(applied_with(&cluster, &platform, &options, &how), interrupt);
+        assert!(*run.end() == RunEnd::Interrupted && run.heartbeats().count.missing > Some(0));
+        assert_eq!(applied(&cluster, &platform).await.outcome.expect("an end").rolled_back, [id("queue", "node1")]);
+    });
+}
+
+#[test]
+fn status_shows_the_delay_and_the_missing_heartbeats_of_each_host_and_writes_nothing() {
+    paused(async {
+        let cluster = flowing().await;
+        let healthy = status(&cluster).await;
+        assert!(
+            healthy.healthy
+                && healthy.text(false).contains("heartbeats: arrive from 3 hosts\n  app1  arriving  delay ")
+        );
+
+        let mut faults = blocked(FlowCause::Always, FlowPart::Host(host("app1")));
+        faults.flow.extend(dropping(FlowCause::Always).flow);
+        cluster.set_faults(faults);
+        cluster.kill(&id("writer", "app3"));
+        settle(&cluster).await;
+        cluster.take_trace();
+        let broken = status(&cluster).await;
+        assert!(cluster.take_trace().is_empty());
+        let hosts = &broken.heartbeats.as_ref().expect("a flow").hosts;
+        let states: Vec<_> = hosts.iter().map(|one| one.state).collect();
+        assert_eq!(states, [HeartbeatState::Late, HeartbeatState::Partial, HeartbeatState::Silent]);
+        assert!(hosts[0].delay > Some(50_000) && hosts[1].missing == 2, "{hosts:?}");
+        let verdict =
+            "sender: not healthy: heartbeats are late from app1; partly missing from app2; not written on app3";
+        assert!(!broken.healthy && broken.text(false).contains(verdict), "{}", broken.text(false));
+    });
+}

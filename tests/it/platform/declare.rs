@@ -135,6 +135,17 @@ pub(crate) fn bare_module(name: &str) -> Module {
         doc: String::new(),
         changes_after: Vec::new(),
         continues: None,
+        brings: Vec::new(),
+        needs: Vec::new(),
+        logins: Vec::new(),
+        provides: Vec::new(),
+        heartbeats: None,
+        backup: None,
+        status_values: Vec::new(),
+        silences: Vec::new(),
+        metrics: None,
+        alerts: Vec::new(),
+        collects_metrics: None,
         tools: indexmap::IndexMap::default(),
         logs: es_cluster::model::LogFormat::default(),
         requires: vec![],
@@ -290,6 +301,7 @@ pub(crate) fn declare(spec: &Spec) -> Platform {
         removed: BTreeMap::new(),
         running_elsewhere: BTreeMap::new(),
         external: BTreeMap::new(),
+        metrics_files: BTreeMap::new(),
     };
     let runtime = software("runtime", spec.runtime);
     for (index, service) in spec.services.iter().enumerate() {

@@ -1,7 +1,7 @@
 //! A sandbox host for a test: a prefix in a temporary folder, a small desired state, and a real supervisor.
 
 use super::shells::In;
-use crate::platform::declare::bare_module;
+use crate::platform::bare::bare_module;
 use es_cluster::desired::{
     DesiredFile, DesiredHost, DesiredProcess, FilePlace, Instance, Software, Supervisor, Supervisord,
 };

@@ -1,5 +1,6 @@
 //! The platform that a [`Spec`] declares, as the stages before the planner would give it.
 
+use super::bare::bare_module;
 use super::spec::{SERVICES, ServiceSpec, Spec};
 use es_cluster::desired::{
     Boot, Description, DescriptionOrigin, DesiredFile, DesiredHost, DesiredProcess, DesiredService, Disks, FilePlace,
@@ -8,10 +9,9 @@ use es_cluster::desired::{
 use es_cluster::diag::{Span, Spanned};
 use es_cluster::model::Bundle;
 use es_cluster::model::{
-    CanaryScope, Digest, Drain, DrainSetting, Expr, Gate, Hook, HostName, HostRequirements, InstanceId, Module,
-    ModuleName, Name, OnChange, OnFailure, Parse, Per, Probe, ProbeKind, ProbeOn, ReleaseNotes, Repair, RoleId,
-    Rolling, Rollout, SafetyRule, ServiceName, Settled, Strategy, SupervisorKind, TierNames, TransportKind, ValueProbe,
-    Version,
+    CanaryScope, Digest, Drain, DrainSetting, Expr, Gate, Hook, HostName, InstanceId, Module, ModuleName, Name,
+    OnChange, OnFailure, Parse, Per, Probe, ProbeKind, ProbeOn, Repair, RoleId, Rolling, Rollout, SafetyRule,
+    ServiceName, Settled, Strategy, SupervisorKind, TierNames, TransportKind, ValueProbe, Version,
 };
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -124,89 +124,6 @@ fn module(index: usize, spec: &ServiceSpec) -> Module {
         },
         settled: if spec.hooks { vec![settled()] } else { vec![] },
         ..bare_module(SERVICES[index])
-    }
-}
-
-/// A module that says nothing but its name.
-pub(crate) fn bare_module(name: &str) -> Module {
-    let name = ModuleName::new(name).expect("name");
-    Module {
-        name: spanned(name),
-        doc: String::new(),
-        changes_after: Vec::new(),
-        continues: None,
-        brings: Vec::new(),
-        needs: Vec::new(),
-        logins: Vec::new(),
-        provides: Vec::new(),
-        heartbeats: None,
-        backup: None,
-        status_values: Vec::new(),
-        silences: Vec::new(),
-        metrics: None,
-        alerts: Vec::new(),
-        collects_metrics: None,
-        tools: indexmap::IndexMap::default(),
-        logs: es_cluster::model::LogFormat::default(),
-        requires: vec![],
-        params: indexmap::IndexMap::default(),
-        artifact: None,
-        plugins: None,
-        files: vec![],
-        templates: indexmap::IndexMap::default(),
-        free_config: None,
-        exports: None,
-        client: es_cluster::model::ClientSpec::default(),
-        port_security: Vec::new(),
-        uses: Vec::new(),
-        folders: es_cluster::model::ModuleFolders::default(),
-        service_owned: vec![],
-        live: vec![],
-        connection: None,
-        tls: None,
-        process: None,
-        decodes_secrets: false,
-        ordinal: None,
-        tier: None,
-        order: TierNames::default(),
-        after: vec![],
-        compat: vec![],
-        refusals: es_cluster::model::DeclarationRules::default(),
-        host: HostRequirements::default(),
-        settings: indexmap::IndexMap::default(),
-        ready: None,
-        healthy: None,
-        converged: None,
-        faults: vec![],
-        safe_to_stop: vec![],
-        by_file: false,
-        drain: None,
-        quorum: None,
-        strategy: Strategy::Rolling,
-        import: None,
-        adopt: None,
-        rolling: Rolling {
-            max_unavailable: 1.into(),
-            per: Per::Instance,
-            stops_together: false,
-            last: vec![],
-            before_stop: vec![],
-            after_ready: vec![],
-            after_healthy: vec![],
-            no_return: None,
-            no_return_of_files: None,
-        },
-        phases: Vec::new(),
-        settled: vec![],
-        overrides: es_cluster::model::Overrides::default(),
-        status: vec![],
-        zone_help: None,
-        singleton: None,
-        progress: Vec::new(),
-        consequences: Vec::new(),
-        release: ReleaseNotes::default(),
-        jobs: indexmap::IndexMap::default(),
-        upgrade: es_cluster::model::Upgrade::default(),
     }
 }
 

@@ -92,7 +92,12 @@ pub(super) async fn exchange(
     let cluster = ClusterMetadata::fetch(stream).await?;
     let mut survey = GroupSurvey::default();
     let answers = join_all(cluster.brokers.iter().map(|broker| in_time(groups_of(broker, peers, apis, wanted)))).await;
+    // A broker that is silent is not waited for again. One that refuses may still tell its offsets.
+    let mut answering = Vec::new();
     for (broker, answer) in cluster.brokers.iter().zip(answers) {
+        if matches!(answer, Ok(_) | Err(ProbeError::Refused(_))) {
+            answering.push(broker);
+        }
         match answer {
             Ok(groups) => survey.groups.extend(groups),
             Err(error) => survey.problems.push(format!("broker {}: {error}", broker.id)),
@@ -105,9 +110,9 @@ pub(super) async fn exchange(
         return Err(ProbeError::Request(survey.problems.join("; ")));
     }
     // After the commits, so that no commit is beyond its end.
-    survey.ends = survey.offsets(&cluster, peers, wanted, LATEST).await;
+    survey.ends = survey.offsets(&cluster, &answering, peers, wanted, LATEST).await;
     if *wanted != WantedGroups::All {
-        survey.starts = survey.offsets(&cluster, peers, wanted, EARLIEST).await;
+        survey.starts = survey.offsets(&cluster, &answering, peers, wanted, EARLIEST).await;
     }
     Ok(survey.body(&cluster, wanted))
 }
@@ -144,10 +149,11 @@ async fn groups_of(
 }
 
 impl GroupSurvey {
-    /// An offset of each partition in the topics that the groups read, from its leader if that answers.
+    /// An offset of each partition in the topics that the groups read, if one of `brokers` leads it and answers.
     async fn offsets(
         &self,
         cluster: &ClusterMetadata,
+        brokers: &[&LiveBroker],
         peers: &BrokerPeers<'_>,
         wanted: &WantedGroups,
         which: i64,
@@ -161,7 +167,7 @@ impl GroupSurvey {
             by_leader.entry(row.leader).or_default().entry(&row.id.topic).or_default().push(row.id.number);
         }
         let mut requests = Vec::new();
-        for broker in &cluster.brokers {
+        for &broker in brokers {
             let Some(led) = by_leader.get(&broker.id) else { continue };
             requests
                 .push(in_time(async move { known_offsets(&mut *peers.open_broker(broker).await?, led, which).await }));

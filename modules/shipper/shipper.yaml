@@ -1,0 +1,141 @@
+# {{ instance.name }}: written by es_cluster, edits by hand are drift.
+{%- set all = sources %}
+{%- set transports = ['tcp', 'udp'] if syslog_port else [] %}
+{%- set retry = {'enabled': true, 'initial_interval': '1s', 'max_interval': '5s', 'max_elapsed_time': '0s'} %}
+{%- set processors = ['transform/id'] + (['transform/document'] if writes_index else []) %}
+{%- set exporters = ['failover/index' if writes_index else 'failover/kafka'] %}
+extensions:
+  file_storage:
+    directory: {{ dirs.data }}
+    create_directory: true
+    fsync: true
+{%- if all or transports %}
+receivers:
+{%- endif %}
+{%- for source in all %}
+  {{ 'file_log/' ~ source.id }}:
+    include: {{ source.include }}
+    {#- A file that several sources name belongs to the first one. #}
+    exclude: {{ [compressed] + source.exclude + all[:loop.index0] | rejectattr('exclude') | map(attribute='include') | flatten }}
+    start_at: beginning
+    storage: file_storage
+    poll_interval: 500ms
+    max_concurrent_files: 64
+    max_log_size: 256KiB
+    max_log_size_behavior: split
+    preserve_leading_whitespaces: true
+    include_file_name: false
+    include_file_path: true
+    include_file_record_offset: true
+{%- if source.entry %}
+    multiline:
+      line_start_pattern: {{ source.entry }}
+    force_flush_period: 2s
+{%- else %}
+    {#- A program that buffers its output writes parts of lines. #}
+    force_flush_period: 1m
+{%- endif %}
+    attributes:
+      source: {{ source.name }}
+{%- if source.is_json %}
+    operators:
+    {#- With its fields a longer line could be too large for a message. #}
+    - type: json_parser
+      if: body startsWith "{" and len(body) <= 65536
+      parse_to: attributes.fields
+      parse_ints: true
+      on_error: send_quiet
+{%- endif %}
+    retry_on_failure: {{ retry }}
+{%- endfor %}
+{%- for transport in transports %}
+  syslog/{{ transport }}:
+    {{ transport }}:
+      listen_address: "{{ host.address | url_host }}:{{ syslog_port }}"
+{%- if transport == 'tcp' %}
+      max_log_size: 256KiB
+{%- else %}
+      one_log_per_packet: true
+      async: {processors: 16, max_queue_length: 1000}
+{%- endif %}
+    protocol: {{ syslog_format }}
+    location: Local
+    on_error: send_quiet
+    attributes:
+      source: syslog
+    operators:
+    - {type: remove, field: attributes.message, on_error: send_quiet}
+    retry_on_failure: {{ retry }}
+{%- endfor %}
+processors:
+{#- After an error a receiver sends the same records again, as the processors have left them. #}
+{%- set is_new = 'log.attributes["uid"] == nil and IsString(log.body)' %}
+{%- for source in all %}
+{%- set zone = ', ' ~ as_literal(source.zone) if source.zone else '' %}
+  {{ 'transform/time/' ~ source.id }}:
+    error_mode: silent
+    log_statements:
+    - context: log
+      conditions: {{ [is_new] }}
+      statements:
+      - set(log.cache["text"], log.body)
+{%- if source.is_json %}
+{%- for name in ['ts', 'time', 'timestamp', '@timestamp'] %}
+      - set(log.cache["text"], log.attributes["fields"]["{{ name }}"]) where log.attributes["fields"]["{{ name }}"] != nil
+{%- endfor %}
+      {#- Seconds or milliseconds since 1970. A smaller number is a duration. #}
+      - set(log.cache["epoch"], Double(log.cache["text"])) where not IsString(log.cache["text"])
+      - set(log.time, Unix(0, Int(log.cache["epoch"] * 1000000.0) * 1000)) where log.cache["epoch"] > 1.0e9 and log.cache["epoch"] < 5.0e9
+      - set(log.time, Unix(0, Int(log.cache["epoch"]) * 1000000)) where log.cache["epoch"] > 1.0e12 and log.cache["epoch"] < 5.0e12
+{%- for name in ['severity', 'log.level', 'level'] %}
+      - set(log.severity_text, log.attributes["fields"]["{{ name }}"]) where IsString(log.attributes["fields"]["{{ name }}"])
+{%- endfor %}
+{%- endif %}
+      - {{ 'set(log.cache, ExtractPatterns(log.cache["text"], ' ~ as_literal(source.time ~ level_pattern) ~ '))' }}
+      - set(log.severity_text, log.cache["level"]) where log.cache["level"] != nil and log.cache["level"] != ""
+{%- for date, layout in [(['year', 'month', 'day'], '%Y %m %d %T'), (['y', 'mon', 'mday'], '%Y %b %d %T')] %}
+{%- set parts = 'log.cache["' ~ (date + ['clock']) | join('"], log.cache["') ~ '"]' %}
+{%- set found = 'log.cache["' ~ date[0] ~ '"] != nil and log.cache["' ~ date[0] ~ '"] != "" and log.cache["offset"]' %}
+      - {{ 'set(log.time, Time(Concat([' ~ parts ~ '], " "), "' ~ layout ~ '"' ~ zone ~ ')) where ' ~ found ~ ' == ""' }}
+      - {{ 'set(log.time, Time(Concat([' ~ parts ~ ', log.cache["offset"]], " "), "' ~ layout ~ ' %z")) where ' ~ found ~ ' != ""' }}
+{%- endfor %}
+{%- endfor %}
+  # A line that is sent again has the same id, also if its file was rotated meanwhile.
+  transform/id:
+    error_mode: silent
+    log_statements:
+    - context: log
+      conditions: {{ ['log.attributes["uid"] == nil'] }}
+      statements:
+      - {{ 'set(resource.attributes["host.name"], ' ~ as_literal(host.name) ~ ')' }}
+      - set(log.attributes["uid"], UUID()) where log.attributes["log.file.record_offset"] == nil
+    - context: log
+      conditions: {{ ['log.attributes["uid"] == nil'] }}
+      statements:
+      - set(log.cache["file"], log.attributes["log.file.path"])
+      - replace_pattern(log.cache["file"], "[-._]\\d[-._T\\d]*$", "")
+      - replace_pattern(log.cache["file"], "[-._]20\\d\\d[-._T\\d]*(\\.\\w+)$", "$$1")
+      - set(log.cache["place"], Concat([resource.attributes["host.name"], log.cache["file"], log.attributes["log.file.record_offset"]], " "))
+      - set(log.attributes["uid"], Substring(SHA256(Concat([log.cache["place"], log.body], " ")), 0, 32))
+      - delete_key(log.attributes, "log.file.record_offset")
+service:
+  extensions: {{ ['file_storage'] + index_extensions }}
+  pipelines:
+{%- for source in all %}
+    {{ 'logs/file/' ~ source.id }}:
+      receivers: {{ ['file_log/' ~ source.id] }}
+      processors: {{ ['transform/time/' ~ source.id] + processors }}
+      exporters: {{ exporters }}
+{%- endfor %}
+{%- if heartbeat_receivers %}
+    logs/heartbeat:
+      receivers: {{ heartbeat_receivers }}
+      processors: {{ processors }}
+      exporters: {{ exporters }}
+{%- endif %}
+{%- if transports %}
+    logs/syslog:
+      receivers: [syslog/tcp, syslog/udp]
+      processors: {{ processors }}
+      exporters: {{ exporters }}
+{%- endif %}

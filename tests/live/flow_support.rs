@@ -1,6 +1,6 @@
 //! What the tests of the flow of lines share: the Collector, writers of numbered lines, and their count in the index.
 
-use crate::lab::Lab;
+use crate::lab::{Lab, until};
 use crate::look;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -109,7 +109,7 @@ impl LineWriter {
         }
         fs::rename(&self.path, numbered(1)).expect("the log file");
         let before = self.written();
-        crate::lab::until("lines in the renamed file", Duration::from_mins(1), || self.written() > before + 5);
+        until("lines in the renamed file", Duration::from_mins(1), || self.written() > before + 5);
         *self.state.file.lock().expect("the file") = open_log(&self.path);
     }
 
@@ -157,6 +157,27 @@ pub fn documents(ask: Ask<'_>, query: &Value) -> Option<Vec<Value>> {
     }
 }
 
+/// Waits until at least `count` documents match a query, and returns all that do.
+#[track_caller]
+pub fn await_documents(ask: Ask<'_>, query: &Value, count: usize, limit: Duration) -> Vec<Value> {
+    let found = || documents(ask, query).unwrap_or_default();
+    poll(limit, found, |found| found.len() >= count)
+        .unwrap_or_else(|found| panic!("{} of {count}: {query}", found.len()))
+}
+
+/// Reads until the result is complete, or gives the last one after the limit.
+fn poll<T>(limit: Duration, read: impl Fn() -> T, is_complete: impl Fn(&T) -> bool) -> Result<T, T> {
+    let begin = Instant::now();
+    loop {
+        match read() {
+            result if is_complete(&result) => return Ok(result),
+            result if begin.elapsed() > limit => return Err(result),
+            // Each reading fetches all documents, which is work for the service.
+            _ => thread::park_timeout(Duration::from_secs(2)),
+        }
+    }
+}
+
 /// How many written lines the index lacks, and how many further copies it has.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct LineCount {
@@ -186,13 +207,8 @@ pub fn count_lines(ask: Ask<'_>, written: &[WrittenLines]) -> Option<LineCount> 
 /// Waits until no written line is missing; fails the test if one still is after the limit.
 #[track_caller]
 pub fn await_lines(ask: Ask<'_>, written: &[WrittenLines], limit: Duration) -> LineCount {
-    let begin = Instant::now();
-    loop {
-        match count_lines(ask, written) {
-            Some(count) if count.missing == 0 => return count,
-            count => assert!(begin.elapsed() < limit, "waited {limit:?} for {written:?}: {count:?}"),
-        }
-        // Each count reads all lines, which is work for the service.
-        thread::park_timeout(Duration::from_secs(2));
+    match poll(limit, || count_lines(ask, written), |count| count.is_some_and(|count| count.missing == 0)) {
+        Ok(Some(count)) => count,
+        last => panic!("waited {limit:?} for {written:?}: {last:?}"),
     }
 }

@@ -34,6 +34,8 @@ mod elasticsearch;
 mod ensemble;
 mod faults;
 mod first_page;
+mod flow;
+mod flow_sources;
 mod flow_support;
 mod groups;
 mod held;

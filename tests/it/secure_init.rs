@@ -162,3 +162,25 @@ fn a_platform_that_can_not_be_secured_leaves_no_file() {
     place.refuses(&init("kafka"), &["ca.pem exists already"]);
     assert_eq!(place.read("ca.pem"), "of another platform");
 }
+
+#[test]
+fn the_flow_of_logs_gets_a_search_service_with_pipelines_and_says_how_to_get_the_collector() {
+    let place = Workplace::new();
+    place.download("kafka_2.13-4.4.0.tgz", "kafka_2.13-4.4.0");
+    place.download("opensearch-min-3.6.0-linux-x64.tar.gz", "opensearch-3.6.0");
+    put_plugin(place.0.path(), "opensearch-security-3.6.0.0.zip");
+    let pipelines = place.0.path().join("install/opensearch-2.19.4/modules/ingest-common");
+    fs::create_dir_all(&pipelines).expect("a folder");
+    fs::write(pipelines.join("plugin-descriptor.properties"), "").expect("a file");
+    place.download("opensearch-min-2.19.4-linux-x64.tar.gz", "opensearch-2.19.4");
+    put_plugin(place.0.path(), "opensearch-security-2.19.4.0.zip");
+    let init = ["init", "--secure", "--sandbox", "--with", "logs"];
+    place.refuses(&init, &["otelcol-contrib_0.165.0_linux_", "fixtures/collector/build", "nothing was written"]);
+
+    place.download("otelcol-contrib_0.165.0_linux_amd64.tar.gz", "otelcol-contrib");
+    let printed = place.succeeds(&init);
+    assert!(printed.contains("lacks modules/ingest-common; trying opensearch 2.19.4"), "{printed}");
+    let text = place.read("cluster.kdl");
+    assert!(["kafka", "opensearch", "indexer", "shipper"].iter().all(|role| text.contains(&format!("{role} on="))));
+    place.succeeds(&["fmt", "--check"]);
+}

@@ -37,6 +37,7 @@ mod first_page;
 mod flow;
 mod flow_sources;
 mod flow_support;
+mod flow_upgrade;
 mod groups;
 mod held;
 mod hostile;

@@ -68,6 +68,7 @@ mod module_cases;
 mod modules;
 #[cfg(feature = "mutants")]
 mod mutants;
+mod needs;
 mod objections;
 mod old_units;
 mod open_ports;

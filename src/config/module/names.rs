@@ -107,6 +107,12 @@ pub(super) const CLIENT: &[&str] = &["client"];
 /// In `silence`, where it hides a parameter of that name.
 pub(super) const SILENCE: &[&str] = &["silence"];
 
+/// In `burst` of `heartbeats`.
+pub(super) const BURST: &[&str] = &["via"];
+
+/// In the requests of `heartbeats` to their store.
+pub(super) const RANGES: &[&str] = &["ranges", "stores"];
+
 /// In `first-start`.
 pub(super) const CONFIG: &[&str] = &["config"];
 
@@ -129,6 +135,9 @@ pub(super) const ALL: &[&[&str]] = &[
     LISTENER,
     SCHEDULED,
     DECLARATION,
+    BURST,
+    RANGES,
+    SILENCE,
 ];
 
 /// Names that were free in earlier releases. A `let` may have one of them, and hides the variable then.
@@ -148,6 +157,10 @@ pub(super) const NOT_RESERVED: &[&str] = &[
     "paths",
     "params",
     "stops_with",
+    "via",
+    "ranges",
+    "stores",
+    "silence",
     PROCESS_USER,
 ];
 

@@ -57,9 +57,9 @@ pub(crate) struct Use {
 
 impl Use {
     pub(crate) const GATE: Self = Self { sent: &[], judged: names::ANSWER };
-    pub(super) const BURST: Self = Self { sent: &["via"], judged: names::ANSWER };
+    pub(super) const BURST: Self = Self { sent: names::BURST, judged: names::ANSWER };
     pub(super) const CONSEQUENCE: Self = Self { sent: &["written"], judged: names::ANSWER };
-    pub(super) const RANGES: Self = Self { sent: &["ranges", "stores"], judged: names::ANSWER };
+    pub(super) const RANGES: Self = Self { sent: names::RANGES, judged: names::ANSWER };
     pub(super) const REASON: Self = Self { sent: &["row", "value"], judged: names::ANSWER };
     pub(super) const SILENCE: Self = Self { sent: names::SILENCE, judged: names::ANSWER };
     pub(super) const STUCK: Self = Self { sent: names::LEFT, judged: names::STUCK };

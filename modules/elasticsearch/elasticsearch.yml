@@ -19,6 +19,9 @@ node.ingest: {{ "ingest" in node_roles }}
 {%- endif %}
 path.data: {{ dirs.all_data if dirs.all_data | length > 1 else dirs.data }}
 path.logs: "{{ dirs.log }}"
+{%- for key, value in repository_settings %}
+{{ key }}: {{ value }}
+{%- endfor %}
 network.host: "{{ host.address }}"
 http.port: {{ http_port }}
 {%- if version_at_least(version, "7.0.0") %}

@@ -13,6 +13,9 @@ node.roles: {{ node_roles | each(vendors_word) | unique | list }}
 {%- endif %}
 path.data: {{ dirs.all_data if dirs.all_data | length > 1 else dirs.data }}
 path.logs: "{{ dirs.log }}"
+{%- for key, value in repository_settings %}
+{{ key }}: {{ value }}
+{%- endfor %}
 network.host: "{{ host.address }}"
 http.port: {{ http_port }}
 transport.port: {{ transport_port }}

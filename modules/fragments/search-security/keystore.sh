@@ -2,6 +2,6 @@
 set -eu
 tool={{ software }}/bin/{{ module }}-keystore
 [ -e {{ conf }}/{{ module }}.keystore ] || "$tool" create
-{%- for one in keystore %}
+{%- for one in secret_settings %}
 printf '%s\n' {{ one.value }} | "$tool" add --stdin --force {{ one.name }}
 {%- endfor %}

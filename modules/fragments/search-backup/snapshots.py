@@ -1,0 +1,103 @@
+"""The repository of Elasticsearch or OpenSearch, and its snapshots."""
+
+import json
+import re
+import time
+from typing import Any, Dict, Iterable, List, NamedTuple, Optional
+from urllib.parse import quote
+
+from http_client import Access, Client
+from service import PAUSE, Service
+
+WHOLE, RUNNING = "SUCCESS", "IN_PROGRESS"
+# The end of the name of a snapshot that has only the indices which a restore has replaced.
+REPLACED = "-replaced"
+# Seconds for a request that answers only when its work is done.
+LONG_WORK = 7 * 24 * 3600
+
+
+class Failure(Exception):
+    """What went wrong, and what to do next."""
+
+    def __init__(self, message: str, advice: str) -> None:
+        super().__init__(f"{message}\n  help: {advice}")
+        self.message = message
+
+
+class Snapshot(NamedTuple):
+    name: str
+    state: str
+    # Seconds since 1970, from its name. Snapshots of others have none.
+    taken: Optional[int]
+
+    @property
+    def is_backup(self) -> bool:
+        return self.state == WHOLE and not self.name.endswith(REPLACED)
+
+
+def path(*parts: str) -> str:
+    return "".join("/" + quote(part, safe="") for part in parts)
+
+
+def read_settings() -> Dict[str, Any]:
+    with open("settings.json", encoding="utf-8") as file:
+        return dict(json.load(file))
+
+
+class Repository:
+    """The declared repository, as the service has it registered."""
+
+    def __init__(self, settings: Dict[str, Any]) -> None:
+        self.service = Service(settings)
+        self.patient = Client(Access.of_settings(settings), LONG_WORK)
+        self.name: str = settings["repository"]
+        self.prefix: str = settings["prefix"]
+        registered = (self.service.find(self.path()) or {}).get(self.name, {}).get("settings", {})
+        if "es_cluster_since" not in registered:
+            raise Failure(f"es_cluster has not registered the repository {self.name} yet", "run esapply")
+        # Earlier snapshots are those of an earlier cluster.
+        self.since = int(registered["es_cluster_since"])
+        self.is_read_only = registered.get("readonly") == "true"
+
+    def path(self, *parts: str) -> str:
+        return path("_snapshot", self.name, *parts)
+
+    def snapshot_of(self, described: Dict[str, Any]) -> Snapshot:
+        ours = re.fullmatch(f"{re.escape(self.prefix)}([0-9]+)(?:{REPLACED})?", described["snapshot"])
+        return Snapshot(described["snapshot"], described.get("state", ""), int(ours[1]) if ours else None)
+
+    def snapshots(self) -> List[Snapshot]:
+        listed = self.service.get(self.path("_all") + "?verbose=false&filter_path=snapshots.snapshot,snapshots.state")
+        return [self.snapshot_of(described) for described in listed.get("snapshots", [])]
+
+    def take(self, request: Dict[str, Any], ending: str = "") -> str:
+        """Takes a snapshot, and returns its name. Raises `Failure` unless it is whole."""
+        # Older versions take one snapshot at a time.
+        while self.service.get(self.path("_current") + "?filter_path=snapshots.snapshot"):
+            time.sleep(PAUSE)
+        name = f"{self.prefix}{int(time.time())}{ending}"
+        self.service.send("PUT", self.path(name), request)
+        fields = "?filter_path=snapshots.state,snapshots.reason,snapshots.failures.index,snapshots.failures.reason"
+        while True:
+            described = self.service.get(self.path(name) + fields)["snapshots"][0]
+            if described["state"] == WHOLE:
+                return name
+            if described["state"] != RUNNING:
+                message = f"{name} is {described['state']}, and is no backup: {why_incomplete(described)}"
+                raise Failure(message, "`esplan status` names the indices that lack shards")
+            time.sleep(PAUSE)
+
+    def delete(self, snapshot: Snapshot) -> None:
+        self.patient.call("DELETE", self.path(snapshot.name))
+
+
+def why_incomplete(described: Dict[str, Any]) -> str:
+    failures = described.get("failures", [])
+    if not failures:
+        return str(described.get("reason", "the service gives no reason"))
+    return f"it lacks shards of {listed_names({failure['index'] for failure in failures})}: {failures[0]['reason']}"
+
+
+def listed_names(names: Iterable[str], most: int = 5) -> str:
+    ordered = sorted(names)
+    return ", ".join(ordered[:most]) + (f" and {len(ordered) - most} more" if len(ordered) > most else "")

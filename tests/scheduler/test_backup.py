@@ -1,0 +1,178 @@
+"""Retention and restores, on a stand-in for the service. `./test accept backup` has the real one."""
+
+import contextlib
+import io
+import json
+import sys
+import unittest
+from pathlib import Path
+from typing import Any, Dict, List
+from unittest import mock
+
+sys.path.extend(
+    str(Path(__file__).resolve().parents[2] / "modules/fragments" / name)
+    for name in ("reindex", "search-backup", "http")
+)
+
+import backup
+import restore
+from http_client import Answer, Client
+from snapshots import Failure
+
+SINCE, NOW = 1000, 5000
+
+
+class StandIn:
+    """Answers the requests of both programs, and notes those that change something."""
+
+    def __init__(self) -> None:
+        self.snapshots: Dict[str, str] = {}
+        # The states of the next snapshots; further ones are whole.
+        self.next_states: List[str] = []
+        self.indices: Dict[str, str] = {}
+        self.health = "green"
+        self.refusals: List[str] = []
+        self.changes: List[str] = []
+        self.last_body: Any = None
+
+    def read(self, path: str) -> Any:
+        name = path.rsplit("/", 1)[1]
+        if path == "/_snapshot/vault":
+            return {"vault": {"settings": {"es_cluster_since": str(SINCE)}}}
+        if path.startswith("/_snapshot/"):
+            chosen = {one: state for one, state in self.snapshots.items() if name in (one, "_all")}
+            content = ["logs-1", "logs-2", "es_cluster-jobs", ".opendistro_security"]
+            listed = [{"snapshot": one, "state": state, "indices": content} for one, state in chosen.items()]
+            return {"snapshots": listed} if listed else {}
+        if name == "metadata":
+            return {"metadata": {"indices": {index: {"state": state} for index, state in self.indices.items()}}}
+        return {"status": self.health, "count": 3}
+
+    def send(self, method: str, target: str, body: Any = None, repeatable: bool = False) -> Answer:
+        path = target.split("?")[0]
+        if method == "GET":
+            return Answer(200, json.dumps(self.read(path)))
+        self.changes.append(f"{method} {path.replace('/_snapshot/vault/', '')}")
+        self.last_body = body
+        if method == "PUT":
+            self.snapshots[path.rsplit("/", 1)[1]] = self.next_states.pop(0) if self.next_states else "SUCCESS"
+        if path.endswith("_restore") and self.refusals:
+            return Answer(500, json.dumps({"error": {"reason": self.refusals.pop(0)}}))
+        return Answer(200, "{}")
+
+
+class WithStandIn(unittest.TestCase):
+    def setUp(self) -> None:
+        self.service = StandIn()
+        settings = {"endpoints": [], "repository": "vault", "prefix": "ours-", "keep_seconds": 1000}
+        self.printed = io.StringIO()
+        stack = contextlib.ExitStack()
+        self.addCleanup(stack.close)
+        stack.enter_context(mock.patch.object(Client, "send", self.service.send))
+        stack.enter_context(mock.patch("time.time", lambda: NOW))
+        stack.enter_context(mock.patch("time.sleep"))
+        stack.enter_context(contextlib.redirect_stdout(self.printed))
+        for program in (backup, restore):
+            stack.enter_context(mock.patch.object(program, "read_settings", lambda: settings))
+
+
+class Attempts(WithStandIn):
+    def test_a_partial_snapshot_is_followed_by_another_while_no_index_is_red(self) -> None:
+        self.service.next_states = ["PARTIAL"]
+        backup.main(is_dry_run=False)
+        self.assertEqual(self.service.changes, ["PUT ours-5000"] * 2)
+        self.assertIn("taking another\ntook ours-5000", self.printed.getvalue())
+
+    def test_the_third_partial_one_fails_the_job(self) -> None:
+        self.service.next_states = ["PARTIAL"] * 4
+        with self.assertRaisesRegex(Failure, "is no backup"):
+            backup.main(is_dry_run=False)
+        self.assertEqual(len(self.service.changes), 3)
+
+
+class Retention(WithStandIn):
+    def test_only_our_expired_snapshots_are_deleted(self) -> None:
+        names = ["ours-1000", "ours-3999", "ours-4000", "ours-2000-replaced", "by-hand", "ours-eu-2000", "ours-2000-x"]
+        self.service.snapshots = {**dict.fromkeys(names, "SUCCESS"), "ours-3000": "PARTIAL"}
+        backup.main(is_dry_run=False)
+        deleted = ["DELETE ours-1000", "DELETE ours-2000-replaced", "DELETE ours-3000", "DELETE ours-3999"]
+        self.assertEqual(self.service.changes, ["PUT ours-5000", *deleted])
+
+    def test_the_last_whole_one_outlives_partial_ones_and_those_of_a_restore(self) -> None:
+        self.service.snapshots = {"ours-2000": "SUCCESS", "ours-1500": "SUCCESS", "ours-2500-replaced": "SUCCESS"}
+        self.service.next_states, self.service.health = ["PARTIAL"], "red"
+        with self.assertRaisesRegex(Failure, "ours-5000 is PARTIAL, and is no backup"):
+            backup.main(is_dry_run=False)
+        self.assertEqual(self.service.changes[1:], ["DELETE ours-1500", "DELETE ours-2500-replaced"])
+
+    def test_a_cluster_that_is_made_anew_keeps_all_of_the_earlier_one(self) -> None:
+        self.service.snapshots = dict.fromkeys(["ours-10", "ours-999", "ours-1001"], "SUCCESS")
+        backup.main(is_dry_run=False)
+        self.assertEqual(self.service.changes[1:], ["DELETE ours-1001"])
+        self.assertIn("of an earlier cluster stay until you delete them: 2", self.printed.getvalue())
+
+    def test_a_dry_run_changes_nothing(self) -> None:
+        self.service.snapshots = dict.fromkeys(["ours-1001", "ours-1002"], "SUCCESS")
+        backup.main(is_dry_run=True)
+        self.assertEqual(self.service.changes, [])
+        self.assertIn("would delete ours-1001", self.printed.getvalue())
+
+
+class Restores(WithStandIn):
+    def setUp(self) -> None:
+        super().setUp()
+        self.service.snapshots = {"ours-2000": "SUCCESS", "ours-3000": "PARTIAL"}
+
+    def restore(self, *words: str) -> None:
+        with mock.patch.object(sys, "argv", ["restore", *words]):
+            restore.main(restore.arguments())
+
+    def refused(self, says: str, *words: str) -> None:
+        with self.assertRaisesRegex(Failure, says):
+            self.restore(*words)
+
+    def test_a_pattern_leaves_out_the_records_of_jobs_and_accounts(self) -> None:
+        self.restore("*", "--from=ours-2000")
+        expected = {"indices": ["logs-1", "logs-2"], "include_global_state": False, "include_aliases": True}
+        self.assertEqual(self.service.last_body, expected)
+        self.assertIn("logs-2 serves 3 documents", self.printed.getvalue())
+
+    def test_bad_requests_change_nothing(self) -> None:
+        self.service.indices = {"logs-1": "close", "old-logs-2": "open"}
+        self.refused("logs-1 exists already", "logs-*", "--from=ours-2000")
+        self.refused("old-logs-2 exists already", "logs-*", "--from=ours-2000", "--prefix=old-")
+        self.refused("the newest: esapply restore 'logs-\\*' --from ours-2000", "logs-*")
+        self.refused("has no snapshot ours-\\*", "logs-2", "--from=ours-*")
+        self.refused("has no index orders", "logs-2", "orders", "--from=ours-2000")
+        self.refused("2 indices are chosen", "logs-*", "--from=ours-2000", "--as=one")
+        self.refused("can't be called", "logs-2", "--from=ours-2000", "--as=")
+        self.refused("can't be called", "logs-2", "--from=ours-2000", "--as=$0")
+        self.refused("has the accounts", ".*", "--from=ours-2000", "--replace")
+        self.refused("ours-3000 is PARTIAL", "logs-1", "--from=ours-3000", "--replace")
+        self.restore("logs-1", "--from=ours-2000", "--replace", "--dry-run")
+        self.assertEqual(self.service.changes, [])
+
+    def test_a_replaced_index_is_saved_first_and_opened_again_after_a_refusal(self) -> None:
+        self.service.indices, self.service.refusals = {"logs-1": "open"}, ["it is of a later version"]
+        self.refused("it is of a later version", "logs-1", "--from=ours-2000", "--replace")
+        expected = ["PUT ours-5000-replaced", "POST /logs-1/_close", "POST ours-2000/_restore", "POST /logs-1/_open"]
+        self.assertEqual(self.service.changes, expected)
+
+    def test_an_index_that_could_not_be_saved_is_not_replaced(self) -> None:
+        self.service.indices, self.service.next_states = {"logs-1": "open"}, ["FAILED"]
+        self.refused("is FAILED", "logs-1", "--from=ours-2000", "--replace")
+        self.assertEqual(self.service.changes, ["PUT ours-5000-replaced"])
+
+    def test_an_index_with_other_shards_is_deleted(self) -> None:
+        self.service.indices = {"logs-1": "close"}
+        self.service.refusals = ["cannot restore index [logs-1] with [1] shards from a snapshot of index [logs-1]"]
+        self.restore("logs-1", "--from=ours-2000", "--replace")
+        self.assertEqual(self.service.changes, ["POST ours-2000/_restore", "DELETE /logs-1", "POST ours-2000/_restore"])
+
+    def test_a_restored_index_that_does_not_serve_is_a_failure(self) -> None:
+        self.service.health = "red"
+        self.refused("logs-1 does not serve", "logs-1", "--from=ours-2000")
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -27,8 +27,9 @@ processors:
       - delete_key(log.attributes, "source")
       - delete_key(log.attributes, "log.file.path")
       - merge_maps(log.cache, log.attributes, "insert")
-      # The work grows with the square of a line's length.
+      # A key is repeated for each value below it, so work and result can grow with the square of a line's length.
       - flatten(log.cache) where Len(log.body["message"]) <= 8192
+      - delete_matching_keys(log.cache, "(?s)^.{257}")
       - set(log.body["fields"], Split(ToKeyValueString(log.cache, "=", "\u001f"), "\u001f")) where Len(log.cache) > 0
 {%- for one in field %}
       - {{ 'set(log.body["typed"]["' ~ one.name ~ '"], String(log.cache["' ~ one.name ~ '"])) where log.cache["' ~ one.name ~ '"] != nil' }}
@@ -51,6 +52,10 @@ connectors:
 {%- for node in own_nodes %}
     - [logs/index-{{ loop.index }}]
 {%- endfor %}
+{%- if own_nodes | length == 1 %}
+    # An error just after a recovery does not start the connector's timer. Without a further level it would never try again.
+    - [logs/index-1]
+{%- endif %}
     retry_interval: 1s
     sending_queue:
       enabled: false
@@ -59,6 +64,9 @@ exporters:
   opensearch/{{ loop.index }}:
     http:
       endpoint: {{ node.scheme ~ '://' ~ node.address | url_host ~ ':' ~ node.port }}
+      # Answers would otherwise be compressed, which costs both sides more than it saves.
+      headers:
+        Accept-Encoding: identity
 {%- if node.tls %}
       tls:
         server_name_override: {{ node.server_name or node.address }}

@@ -39,9 +39,8 @@ receivers:
       source: {{ source.name }}
 {%- if source.is_json %}
     operators:
-    {#- With its fields a longer line could be too large for a message. #}
     - type: json_parser
-      if: body startsWith "{" and len(body) <= 65536
+      if: {{ has_fields }}
       parse_to: attributes.fields
       parse_ints: true
       on_error: send_quiet
@@ -53,7 +52,8 @@ receivers:
     {{ transport }}:
       listen_address: "{{ host.address | url_host }}:{{ syslog_port }}"
 {%- if transport == 'tcp' %}
-      max_log_size: 256KiB
+      {#- With its structured data and invalid UTF-8 a message is up to six times as large in Kafka. #}
+      max_log_size: 128KiB
 {%- else %}
       one_log_per_packet: true
       async: {processors: 16, max_queue_length: 1000}
@@ -87,15 +87,17 @@ processors:
       - set(log.cache["epoch"], Double(log.cache["text"])) where not IsString(log.cache["text"])
       - set(log.time, Unix(0, Int(log.cache["epoch"] * 1000000.0) * 1000)) where log.cache["epoch"] > 1.0e9 and log.cache["epoch"] < 5.0e9
       - set(log.time, Unix(0, Int(log.cache["epoch"]) * 1000000)) where log.cache["epoch"] > 1.0e12 and log.cache["epoch"] < 5.0e12
-{%- for name in ['severity', 'log.level', 'level'] %}
-      - set(log.severity_text, log.attributes["fields"]["{{ name }}"]) where IsString(log.attributes["fields"]["{{ name }}"])
+{%- for keys in [['severity'], ['log', 'level'], ['log.level'], ['level']] %}
+{%- set value = 'log.attributes["fields"]["' ~ keys | join('"]["') ~ '"]' %}
+      - {{ 'set(log.severity_text, ' ~ value ~ ') where IsString(' ~ value ~ ')' }}
 {%- endfor %}
 {%- endif %}
       - {{ 'set(log.cache, ExtractPatterns(log.cache["text"], ' ~ as_literal(source.time ~ level_pattern) ~ '))' }}
       - set(log.severity_text, log.cache["level"]) where log.cache["level"] != nil and log.cache["level"] != ""
 {%- for date, layout in [(['year', 'month', 'day'], '%Y %m %d %T'), (['y', 'mon', 'mday'], '%Y %b %d %T')] %}
 {%- set parts = 'log.cache["' ~ (date + ['clock']) | join('"], log.cache["') ~ '"]' %}
-{%- set found = 'log.cache["' ~ date[0] ~ '"] != nil and log.cache["' ~ date[0] ~ '"] != "" and log.cache["offset"]' %}
+{#- The Collector counts nanoseconds in 64 bits, which can't hold every year. #}
+{%- set found = 'log.cache["' ~ date[0] ~ '"] >= "2000" and log.cache["' ~ date[0] ~ '"] < "2100" and log.cache["offset"]' %}
       - {{ 'set(log.time, Time(Concat([' ~ parts ~ '], " "), "' ~ layout ~ '"' ~ zone ~ ')) where ' ~ found ~ ' == ""' }}
       - {{ 'set(log.time, Time(Concat([' ~ parts ~ ', log.cache["offset"]], " "), "' ~ layout ~ ' %z")) where ' ~ found ~ ' != ""' }}
 {%- endfor %}

@@ -4,6 +4,7 @@ service:
     logs:
       level: {{ log_level }}
       disable_stacktrace: true
+      disable_zap_resource: true
     metrics:
 {%- if metrics %}
       readers:

@@ -144,7 +144,7 @@ fn certificates_and_their_ca_change_without_a_restart_or_a_refused_write() {
 #[test]
 #[ignore = "twelve minutes"]
 fn an_open_cluster_is_secured_in_one_edit_under_a_writer() {
-    let open = cluster("", &three_nodes("")).replace(r#" { plugin "opensearch-security" "2.19.1.0"; }"#, "");
+    let open = cluster("", &three_nodes("")).replace(r#" { plugin "opensearch-security" "2.19.4.0"; }"#, "");
     let lab = Lab::new("search-securing", &open);
     write_files(&lab, &[("first", &ca("first"))]);
     lab.esplan(&["lock"]).expect(0);
@@ -188,7 +188,7 @@ fn a_released_platform_with_a_certificate_moves_to_a_declared_ca_under_a_writer(
     const KEPT: &str = r#"jvm-options "-XX:TieredStopAtLevel=1"; account "ops" hash="hash" roles="all_access";"#;
     const OLD: &str = r#"certificate "node.pem"; certificate-key "key"; ca "old.pem"; user "ops"; password "ops";"#;
     let file = |cas: &str, lines: &str| cluster(&format!("{SECRETS}{cas}"), &three_nodes(&format!("{KEPT} {lines}")));
-    let lab = Lab::new("search-moving", &file("", OLD).replace("2.19.1", "2.19.4"));
+    let lab = Lab::new("search-moving", &file("", OLD));
     let old = ca("old");
     write_files(&lab, &[("old", &old), ("first", &ca("first"))]);
     certify(&lab, &old, (1..=3).map(|host| lab.address(host)).collect(), "node");
@@ -202,7 +202,7 @@ fn a_released_platform_with_a_certificate_moves_to_a_declared_ca_under_a_writer(
     let writer = start_writer((1..=3).map(client).collect());
 
     lab.renew_modules();
-    lab.write(&file(CA, TLS).replace("2.19.1", "2.19.4"));
+    lab.write(&file(CA, TLS));
     lab.esplan(&["lock"]).expect(0);
     println!("{}", lab.esapply(&[]).expect(0).text());
     lab.esplan(&["--detailed-exitcode"]).expect(0);

@@ -28,7 +28,7 @@ pub fn cluster(cas: &str, roles: &str) -> String {
 cluster "{{cluster}}" {{ user "es_cluster"; supervisor "supervisord"; }}
 versions {{
     supervisord "4.3.0"; jdk "17.0.9"; curator "5.8.4"; elastalert "2.19.0"; metricbeat "7.12.1"
-    opensearch "2.19.1" {{ plugin "opensearch-security" "2.19.1.0"; }}
+    opensearch "2.19.4" {{ plugin "opensearch-security" "2.19.4.0"; }}
 }}
 rollout {{ canary 1 soak="1s"; batch 1; on-failure "rollback"; }}
 hosts {{ "node[1-3]" address="{{network}}.[1-3]" transport="local"; }}

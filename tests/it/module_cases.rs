@@ -144,6 +144,14 @@ fn the_tool_of_the_manual_passes_its_case() {
     assert_eq!(did.code, 0, "{did:?}");
 }
 
+#[test]
+fn the_backup_of_the_manual_passes_its_case() {
+    let kdl = blocks("backup.md", "kdl");
+    let [.., module, case] = &kdl[..] else { panic!("a module and its case") };
+    let did = esplan(with_module("ledger", module, case).path(), &["modules", "test", "ledger"]);
+    assert_eq!(did.code, 0, "{did:?}");
+}
+
 /// The cases of the manual pass, and the manual shows what the command prints.
 #[test]
 fn the_cases_of_the_manual_are_real_ones() {

@@ -30,6 +30,9 @@ class StandIn:
         # The states of the next snapshots; further ones are whole.
         self.next_states: List[str] = []
         self.indices: Dict[str, str] = {}
+        # The data streams in each snapshot, and their indices.
+        self.streams: List[str] = []
+        self.stream_indices: List[str] = []
         self.health = "green"
         self.refusals: List[str] = []
         self.changes: List[str] = []
@@ -42,11 +45,12 @@ class StandIn:
         if path.startswith("/_snapshot/"):
             chosen = {one: state for one, state in self.snapshots.items() if name in (one, "_all")}
             content = ["logs-1", "logs-2", "es_cluster-jobs", ".opendistro_security"]
-            listed = [{"snapshot": one, "state": state, "indices": content} for one, state in chosen.items()]
+            described = {"indices": content + self.stream_indices, "data_streams": self.streams}
+            listed = [{"snapshot": one, "state": state, **described} for one, state in chosen.items()]
             return {"snapshots": listed} if listed else {}
         if name == "metadata":
             return {"metadata": {"indices": {index: {"state": state} for index, state in self.indices.items()}}}
-        return {"status": self.health, "count": 3}
+        return {"status": self.health, "count": 3, "data_streams": []}
 
     def send(self, method: str, target: str, body: Any = None, repeatable: bool = False) -> Answer:
         path = target.split("?")[0]
@@ -134,8 +138,14 @@ class Restores(WithStandIn):
     def test_a_pattern_leaves_out_the_records_of_jobs_and_accounts(self) -> None:
         self.restore("*", "--from=ours-2000")
         expected = {"indices": ["logs-1", "logs-2"], "include_global_state": False, "include_aliases": True}
-        self.assertEqual(self.service.last_body, expected)
+        self.assertEqual(self.service.last_body, {**expected, "ignore_unavailable": True})
         self.assertIn("logs-2 serves 3 documents", self.printed.getvalue())
+
+    def test_a_data_stream_is_named_together_with_its_newest_index(self) -> None:
+        self.service.streams = ["events", "events-eu"]
+        self.service.stream_indices = [".ds-events-000002", ".ds-events-000001", ".ds-events-eu-000003"]
+        self.restore("events", "--from=ours-2000")
+        self.assertEqual(self.service.last_body["indices"], ["events", ".ds-events-000002"])
 
     def test_bad_requests_change_nothing(self) -> None:
         self.service.indices = {"logs-1": "close", "old-logs-2": "open"}
@@ -154,7 +164,7 @@ class Restores(WithStandIn):
 
     def test_a_replaced_index_is_saved_first_and_opened_again_after_a_refusal(self) -> None:
         self.service.indices, self.service.refusals = {"logs-1": "open"}, ["it is of a later version"]
-        self.refused("it is of a later version", "logs-1", "--from=ours-2000", "--replace")
+        self.refused("later version\n.*ours-5000-replaced has what", "logs-1", "--from=ours-2000", "--replace")
         expected = ["PUT ours-5000-replaced", "POST /logs-1/_close", "POST ours-2000/_restore", "POST /logs-1/_open"]
         self.assertEqual(self.service.changes, expected)
 

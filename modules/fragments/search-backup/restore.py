@@ -26,6 +26,14 @@ def content(snapshot: Described) -> List[str]:
     return sorted({*snapshot.get("indices", []), *snapshot.get("data_streams", [])})
 
 
+def newest_index(snapshot: Described, stream: str) -> List[str]:
+    """The index of a data stream that took its writes, as a list. Elasticsearch has a date in its name."""
+    if stream not in snapshot.get("data_streams", []):
+        return []
+    expression = re.compile(rf"\.ds-{re.escape(stream)}(-\d+\.\d\d\.\d\d)?-\d\d\d\d\d\d")
+    return sorted(filter(expression.fullmatch, snapshot["indices"]))[-1:]
+
+
 def matching(pattern: str, names: List[str]) -> List[str]:
     """A `*` at the beginning leaves out what the service and es_cluster keep for themselves."""
     expression = re.compile(".*".join(map(re.escape, pattern.split("*"))))
@@ -46,8 +54,8 @@ def remark(repository: Repository, described: Described) -> str:
 
 def list_snapshots(repository: Repository, patterns: List[str]) -> List[Described]:
     """Prints and returns the snapshots that have something for each pattern, the oldest first."""
-    answer = repository.service.get(f"{repository.path('_all')}?ignore_unavailable=true&filter_path={FIELDS}")
-    snapshots = [one for one in answer.get("snapshots", []) if all(matching(each, content(one)) for each in patterns)]
+    listed = repository.listed(f"ignore_unavailable=true&filter_path={FIELDS}")
+    snapshots = [one for one in listed if all(matching(each, content(one)) for each in patterns)]
     snapshots.sort(key=lambda one: one.get("start_time_in_millis", 0))
     width = max((len(one["snapshot"]) for one in snapshots), default=0)
     for one in snapshots:
@@ -115,7 +123,7 @@ class Restore:
             print(f"would {verb} {target}" + (f" from {name}" if name != target else ""))
 
     def run(self) -> None:
-        self.save_existing()
+        saved_in = self.save_existing()
         closed: List[str] = []
         try:
             self.make_room(closed)
@@ -125,7 +133,11 @@ class Restore:
             for index in closed:
                 if index in self.states:
                     self.service.send("POST", path(index, "_open"))
-            advice = "if a writer has made the index again, stop the writer, or restore with --prefix restored-"
+            advice = "correct that, and restore again"
+            if "already exists" in str(refusal):
+                advice = "stop the writer that has made the index again, or restore with --prefix restored-"
+            if saved_in:
+                advice += f"; {saved_in} has what was to be replaced"
             raise Failure(f"the service refuses the restore: {refusal}", advice) from refusal
         for target in self.targets.values():
             self.await_serving(target)
@@ -137,15 +149,18 @@ class Restore:
             return "it is closed"
         return "it lacks shards" if self.service.get(path("_cluster", "health", target))["status"] == "red" else None
 
-    def save_existing(self) -> None:
+    def save_existing(self) -> Optional[str]:
+        """Returns the name of the snapshot, if anything could be saved."""
         reasons = {target: self.why_unsaved(target) for target in self.existing}
         readable = [target for target, reason in reasons.items() if not reason]
+        name = None
         if readable:
             name = self.repository.take({"indices": readable, "include_global_state": False}, REPLACED)
             print(f"saved {listed_names(readable)} in {name}")
         for target, reason in reasons.items():
             if reason:
                 print(f"{target} is replaced without being saved: {reason}")
+        return name
 
     def make_room(self, closed: List[str]) -> None:
         """A closed index keeps its data until the restore begins, and no writer can make a new one in its place."""
@@ -158,7 +173,10 @@ class Restore:
             print(f"deleted the data stream {target}")
 
     def request(self) -> Dict[str, Any]:
-        request: Dict[str, Any] = {"indices": self.names, "include_global_state": False}
+        # OpenSearch's security plugin knows only the indices of a snapshot. It refuses a name that is none of them,
+        # unless it may ignore it, and a request that names none. `chosen` has found each name.
+        names = self.names + [index for name in self.names for index in newest_index(self.snapshot, name)]
+        request: Dict[str, Any] = {"indices": names, "ignore_unavailable": True, "include_global_state": False}
         if self.wanted.new_name:
             # Only the beginning: the indices of a data stream keep their numbers.
             request.update(rename_pattern=rf"^\Q{self.names[0]}\E", rename_replacement=self.wanted.new_name)
@@ -224,7 +242,7 @@ def main(wanted: argparse.Namespace) -> None:
         return
     snapshot = find_snapshot(repository, wanted.snapshot)
     if not wanted.indices:
-        print("\n".join(content(snapshot)))
+        print("\n".join(name for name in content(snapshot) if not name.startswith(ACCOUNTS)))
         return
     restore = Restore(repository, snapshot, wanted)
     restore.check()

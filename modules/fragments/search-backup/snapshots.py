@@ -6,7 +6,7 @@ import time
 from typing import Any, Dict, Iterable, List, NamedTuple, Optional
 from urllib.parse import quote
 
-from http_client import Access, Client
+from http_client import Access, Client, Refused
 from service import PAUSE, Service
 
 WHOLE, RUNNING = "SUCCESS", "IN_PROGRESS"
@@ -66,9 +66,16 @@ class Repository:
         ours = re.fullmatch(f"{re.escape(self.prefix)}([0-9]+)(?:{REPLACED})?", described["snapshot"])
         return Snapshot(described["snapshot"], described.get("state", ""), int(ours[1]) if ours else None)
 
+    def listed(self, query: str) -> List[Dict[str, Any]]:
+        """All snapshots, as the service describes them."""
+        try:
+            return list(self.service.get(f"{self.path('_all')}?{query}").get("snapshots", []))
+        except Refused as refusal:
+            advice = "check that its folder is mounted, or its bucket can be reached, on all masters and data nodes"
+            raise Failure(f"the service can't read the repository {self.name}: {refusal}", advice) from refusal
+
     def snapshots(self) -> List[Snapshot]:
-        listed = self.service.get(self.path("_all") + "?verbose=false&filter_path=snapshots.snapshot,snapshots.state")
-        return [self.snapshot_of(described) for described in listed.get("snapshots", [])]
+        return list(map(self.snapshot_of, self.listed("verbose=false&filter_path=snapshots.snapshot,snapshots.state")))
 
     def take(self, request: Dict[str, Any], ending: str = "") -> str:
         """Takes a snapshot, and returns its name. Raises `Failure` unless it is whole."""

@@ -3,7 +3,8 @@ connectors:
   # The exporter calls a missing permission or a message that is too large permanent, and a receiver would drop those lines.
   # Behind this connector a receiver tries again after every error.
   failover/kafka:
-    priority_levels: [[logs/kafka]]
+    # An error just after a recovery does not start its timer. Without a second level it would never try again.
+    priority_levels: [[logs/kafka], [logs/kafka]]
     retry_interval: 1s
     sending_queue:
       enabled: false

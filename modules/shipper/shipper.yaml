@@ -23,6 +23,8 @@ receivers:
     max_concurrent_files: 64
     max_log_size: 256KiB
     max_log_size_behavior: split
+    {#- After a power failure a file can be shorter than its position. By default nothing is read until it is as long again. #}
+    on_truncate: read_new
     preserve_leading_whitespaces: true
     include_file_name: false
     include_file_path: true

@@ -4,7 +4,7 @@ use super::ExprError;
 use minijinja::Value;
 use std::io;
 
-/// Longest rendered text, in bytes; also the longest value of an expression, unless its context has a large answer.
+/// Longest rendered text and longest value of an expression, in bytes, unless the context has a large answer.
 /// Configuration files are far below.
 pub const MAX_OUTPUT: usize = 1 << 20;
 

@@ -15,7 +15,7 @@ use std::sync::{Arc, LazyLock};
 /// well under a second.
 const FUEL: u64 = 2_000_000;
 
-/// With a large answer the limits follow its size: the work, and the bytes of an expression's value, for each value in
+/// With a large answer the limits follow its size: the work, and the bytes of a result, for each value in
 /// it. That is enough to read it a dozen times, and not to compare each row with each other one.
 const FUEL_PER_VALUE: u64 = 20;
 const OUTPUT_PER_VALUE: usize = 32;
@@ -155,6 +155,10 @@ impl Context {
         FUEL.max(FUEL_PER_VALUE.saturating_mul(self.answer_size as u64))
     }
 
+    fn output_limit(&self) -> usize {
+        MAX_OUTPUT.max(OUTPUT_PER_VALUE.saturating_mul(self.answer_size))
+    }
+
     /// Renders a template, see [`super::render`].
     ///
     /// # Errors
@@ -163,7 +167,7 @@ impl Context {
         if !scan::has_tags(text) {
             return scan::template(text).map(|()| text.to_owned());
         }
-        let mut output = BoundedText::new(MAX_OUTPUT);
+        let mut output = BoundedText::new(self.output_limit());
         let rendered = template(text)?.with_fuel(Some(self.fuel()), |template| {
             template.render_captured_to(self.names.clone(), &mut output).map(drop)
         });
@@ -178,8 +182,7 @@ impl Context {
     pub fn eval(&self, text: &str) -> Result<serde_json::Value, ExprError> {
         let value = self.value_of(text)?;
         // `to_json` limits the size: a short expression can describe a list without a practical end.
-        let limit = MAX_OUTPUT.max(OUTPUT_PER_VALUE.saturating_mul(self.answer_size));
-        serde_json::from_slice(&to_json(&value, limit)?)
+        serde_json::from_slice(&to_json(&value, self.output_limit())?)
             .map_err(|error| ExprError::failed(&format!("the result is not data: {error}")))
     }
 

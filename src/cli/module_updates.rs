@@ -7,6 +7,9 @@ use crate::diag::Sources;
 use crate::model::{FixConcern, Module, ModuleFix};
 use std::sync::Arc;
 
+/// What a platform that collects metrics lacks with a module from before they existed.
+const NO_METRICS: &str = "until then it has no metrics or alerts of its own";
+
 /// A pinned module that the release has another text of, with one of its fixes if it names any.
 struct WaitingUpdate<'a> {
     module: &'a str,
@@ -39,7 +42,9 @@ impl WaitingUpdate<'_> {
 pub(super) fn warning(loaded: &Loaded) -> Option<String> {
     let pinned = |module: &&Arc<Module>| loaded.module_origins.get(&module.name.value) == Some(&ModuleOrigin::Pinned);
     let changed = loaded.modules.values().filter(pinned).filter(|module| is_changed(loaded, module));
-    let mut updates: Vec<WaitingUpdate<'_>> = changed.flat_map(|module| waiting_updates(module)).collect();
+    let collects_metrics = loaded.modules.values().any(|module| module.collects_metrics.is_some());
+    let mut updates: Vec<WaitingUpdate<'_>> =
+        changed.flat_map(|module| waiting_updates(module, collects_metrics)).collect();
     updates.sort_by_key(WaitingUpdate::rank);
     let release = env!("CARGO_PKG_VERSION");
     (!updates.is_empty()).then(|| {
@@ -51,13 +56,15 @@ pub(super) fn warning(loaded: &Loaded) -> Option<String> {
     })
 }
 
-fn waiting_updates(pinned: &Module) -> Vec<WaitingUpdate<'_>> {
+fn waiting_updates(pinned: &Module, collects_metrics: bool) -> Vec<WaitingUpdate<'_>> {
     let module = pinned.name.as_str();
     let (current, _) = config::load_module(&DiskFiles, module, built_in::FOLDER, &mut Sources::new());
     let Some(current) = current else { return Vec::new() };
     let is_waiting = |fix: &&ModuleFix| pinned.release.fixes.iter().all(|taken| taken.text != fix.text);
-    let fixes = current.release.fixes.iter().filter(is_waiting);
-    let updates: Vec<_> = fixes.map(|fix| WaitingUpdate { module, fix: Some(fix.clone()) }).collect();
+    let lacks_metrics = collects_metrics && pinned.metrics.is_none() && current.metrics.is_some();
+    let metrics = lacks_metrics.then(|| ModuleFix { text: NO_METRICS.to_owned(), concerns: None });
+    let fixes = metrics.into_iter().chain(current.release.fixes.iter().filter(is_waiting).cloned());
+    let updates: Vec<_> = fixes.map(|fix| WaitingUpdate { module, fix: Some(fix) }).collect();
     if updates.is_empty() { vec![WaitingUpdate { module, fix: None }] } else { updates }
 }
 

@@ -35,11 +35,20 @@ pub(super) fn monitored(
     let mut targets = Vec::new();
     let mut authorities = BTreeSet::new();
     let mut with_alerts: BTreeSet<&ModuleName> = [&collector.name.value].into();
-    for draft in drafts.values().filter(|draft| draft.module.process.is_some() && draft.sound) {
+    let others = collector.collects_metrics.as_ref().and_then(|section| section.others.as_ref());
+    let serves_others = |draft: &InstanceDraft<'_>| others.is_some_and(|name| name.value == draft.module.name.value);
+    let (exporters, instances): (Vec<_>, Vec<_>) = drafts
+        .values()
+        .filter(|draft| draft.module.process.is_some() && draft.sound)
+        .partition(|draft| serves_others(draft));
+    with_alerts.extend(exporters.iter().map(|draft| &draft.module.name.value));
+    let exporters: BTreeMap<_, _> = exporters.into_iter().map(|draft| (&draft.id.host, draft)).collect();
+    for draft in instances {
         let module = draft.module;
         let address = match module.metrics_on(draft.role, &draft.id.host) {
             Some(section) => own_port(draft, section),
-            None if has_metrics_in_exports(module) => exporter(cluster, draft).as_ref().and_then(exported),
+            None if module.has_metrics_in_exports() => exporter(cluster, draft).as_ref().and_then(exported),
+            None if module.lacks_metrics() => exporters.get(&draft.id.host).and_then(|one| served_by(one, &draft.id)),
             None => None,
         };
         let Some(address) = address else { continue };
@@ -63,9 +72,14 @@ pub(super) fn collecting_role(Declaration { cluster, modules, .. }: Declaration<
     collecting.min_by_key(|(role, _)| (role.external.is_empty(), role.id.clone()))
 }
 
-/// A section `metrics` replaces the line of `exports`, also while it is off.
-fn has_metrics_in_exports(module: &Module) -> bool {
-    module.metrics.is_none() && module.exports.as_ref().is_some_and(|exports| exports.metrics.is_some())
+/// Where the module `others` of the collector serves the metrics of an instance on its host.
+fn served_by(exporter: &InstanceDraft<'_>, instance: &InstanceId) -> Option<MetricsAddress> {
+    let Value::Int(port) = exporter.common.params.get(exporter.module.client_port()?)? else { return None };
+    Some(MetricsAddress {
+        url: format!("http://{}:{port}{USUAL_PATH}?role={}", url_host(&exporter.host.address.value), instance.role),
+        ca: None,
+        exporter: Some(exporter.id.to_string()),
+    })
 }
 
 fn own_port(draft: &InstanceDraft<'_>, section: &MetricsSection) -> Option<MetricsAddress> {

@@ -99,7 +99,11 @@ fn hosts_for(
 }
 
 /// Those of `hosts` that lack a role of the module. An external role stands for all hosts.
-fn without_role_of(module: &ModuleName, mut hosts: IndexSet<HostName>, roles: &[Role]) -> IndexSet<HostName> {
+pub(super) fn without_role_of(
+    module: &ModuleName,
+    mut hosts: IndexSet<HostName>,
+    roles: &[Role],
+) -> IndexSet<HostName> {
     let declared = || roles.iter().filter(|role| role.module.value == *module);
     if declared().any(|role| !role.external.is_empty()) {
         return IndexSet::new();

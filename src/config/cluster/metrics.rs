@@ -1,5 +1,6 @@
 //! What a role that collects metrics does to the other roles: it turns their metrics on, and gives them their exporters.
 
+use super::brings::{place, without_role_of};
 use super::role::Role;
 use crate::config::module::library::Library;
 use crate::config::module::{MetricsExporter, MetricsSection, Module, Requirement};
@@ -13,6 +14,7 @@ use std::sync::Arc;
 pub(super) fn add_exporters(roles: &mut Vec<Role>, library: &mut Library<'_>, cx: &Cx, sources: &mut Sources) {
     let collects = |role: &Role| module_of(role, library).is_some_and(|module| module.collects_metrics.is_some());
     let is_collected = roles.iter().any(collects);
+    add_exporter_of_others(roles, library, cx, sources);
     let mut exporters = Vec::new();
     for role in roles.iter_mut().filter(|role| role.external.is_empty()) {
         let Some(module) = module_of(role, library) else { continue };
@@ -37,6 +39,22 @@ pub(super) fn add_exporters(roles: &mut Vec<Role>, library: &mut Library<'_>, cx
             Some(namesake) => cx.report(declared_exporter(namesake)),
             None => roles.push(exporter),
         }
+    }
+}
+
+/// Places the module `others` of a collector on the hosts of the roles whose modules have no metrics.
+fn add_exporter_of_others(roles: &mut Vec<Role>, library: &mut Library<'_>, cx: &Cx, sources: &mut Sources) {
+    let named_by = |role: &Role| {
+        let others = module_of(role, library)?.collects_metrics.as_ref()?.others.clone()?;
+        Some(Spanned::new(others.value, role.module.span))
+    };
+    let Some(exporter) = roles.iter().find_map(named_by) else { return };
+    let lacks_metrics = |role: &&Role| module_of(role, library).is_some_and(|module| module.lacks_metrics());
+    let hosts = roles.iter().filter(lacks_metrics).flat_map(|role| &role.hosts).map(|host| host.value.clone());
+    let missing = without_role_of(&exporter.value, hosts.collect(), roles);
+    if !missing.is_empty() {
+        place(roles, &exporter, missing, cx);
+        library.need(&exporter, cx, sources);
     }
 }
 
@@ -91,6 +109,17 @@ impl Role {
 }
 
 impl Module {
+    /// Whether it has a process that neither serves metrics nor has an exporter, and that is no exporter itself.
+    pub fn lacks_metrics(&self) -> bool {
+        let is_exporter = self.params.keys().any(|name| name.as_str() == MetricsExporter::FOR_ROLE);
+        self.process.is_some() && self.metrics.is_none() && !self.has_metrics_in_exports() && !is_exporter
+    }
+
+    /// A section `metrics` replaces the line of `exports`, also while it is off.
+    pub fn has_metrics_in_exports(&self) -> bool {
+        self.metrics.is_none() && self.exports.as_ref().is_some_and(|exports| exports.metrics.is_some())
+    }
+
     /// Its section `metrics`, if that is on for a role on a host.
     pub fn metrics_on(&self, role: &Role, host: &HostName) -> Option<&MetricsSection> {
         let section = self.metrics.as_ref()?;

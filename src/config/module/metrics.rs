@@ -92,6 +92,10 @@ node! {
     pub struct MetricsCollector in Scope {
         /// A file that `esplan metrics` writes. It sees the parameters of the role, `cluster` and `monitored`.
         files: IndexMap<String, JobFile> = child("file", plain_file(&[])).many().collect(),
+        /// A module that serves the metrics of instances whose modules have none, at `/metrics?role=ROLE` of its first port.
+        /// Its role needs no declaration.
+        others: Option<Spanned<ModuleName>> =
+            child("others", arg("MODULE", module_name()).needed().about("It runs on the hosts of these instances.")).optional(),
     }
 }
 

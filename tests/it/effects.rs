@@ -1,7 +1,7 @@
 //! The effect of a change of each parameter of each shipped module: `fixtures/effects/`.
 
 use crate::golden;
-use crate::modules::{Golden, platform_of, shipped_modules};
+use crate::modules::{FOR_METRICS, Golden, platform_of, shipped_modules};
 use es_cluster::desired::{DesiredFile, DesiredJob, FilePlace, Instance, Platform};
 use es_cluster::model::OnChange;
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,6 +17,8 @@ versions {
     redis "6.2.14"; nginx "1.22.1"; libevent "2.1.12"; memcached "1.6.18"; curator "5.6.0"
     filebeat "6.7.0"; metricbeat "6.7.0"; heartbeat "6.7.0"; packetbeat "6.7.0"; elastalert "2.2.3"; sdc "3.7.2"
     elastalert-server "3.0.0-beta.0"
+    prometheus "2.42.0"; alertmanager "0.25.0"; node-exporter "1.5.0"
+    search-exporter "1.5.0"; redis-exporter "1.45.0"; nginx-exporter "0.11.0"
 }
 secret "word" from="env" "WORD"
 secret "other" from="env" "OTHER"
@@ -55,6 +57,17 @@ fn needed_by(module: &str, other: &str) -> &'static str {
     }
 }
 
+/// The lines that a module for metrics needs; `None` for other modules. These change all roles, so each is declared alone.
+fn lines_for_metrics(module: &str) -> Option<&'static str> {
+    match module {
+        "alertmanager" => Some(r#"webhook "ops" url="http://10.0.0.9/";"#),
+        "search-exporter" => Some(r#"for-role "elasticsearch";"#),
+        "redis-exporter" => Some(r#"for-role "redis";"#),
+        "nginx-exporter" => Some(r#"for-role "nginx";"#),
+        _ => FOR_METRICS.contains(&module).then_some(""),
+    }
+}
+
 /// The platform with every module: this one on all of its hosts, with these parameters, and each other one on a single host.
 fn platform(known: &BTreeSet<String>, module: &str, params: &str) -> Platform {
     let mut text = CLUSTER.replace(HOSTS, ZONED_HOSTS);
@@ -64,6 +77,12 @@ fn platform(known: &BTreeSet<String>, module: &str, params: &str) -> Platform {
             "node[4-6]" => "node4",
             _ => "node1",
         };
+        if let Some(lines) = lines_for_metrics(one) {
+            if one == module {
+                _ = writeln!(text, "    {one} on=\"node1\" {{ {lines} {params} }}");
+            }
+            continue;
+        }
         match one.as_str() {
             "jdk" | "libevent" | "systemd" => {}
             "supervisord" if one != module || params.is_empty() => {}
@@ -140,15 +159,20 @@ fn each_parameter_has_the_effect_in_the_table() {
     let cases: BTreeMap<String, BTreeMap<String, String>> = serde_json::from_str(&cases).expect("the cases");
     let mut told = String::new();
     for (name, loaded) in known.iter().zip(&modules) {
-        let params: BTreeSet<String> = loaded.params.keys().map(ToString::to_string).collect();
+        let params: BTreeSet<String> =
+            loaded.params.keys().map(ToString::to_string).filter(|name| name != "for-role").collect();
         let here = cases.get(name).cloned().unwrap_or_default();
         assert_eq!(params, here.keys().cloned().collect(), "parameters of {name}, and those with a case");
+        if here.is_empty() {
+            continue;
+        }
         let before = platform(&known, name, "");
         for (param, value) in &here {
             let after = platform(&known, name, &format!("{param} {value}"));
             let mut effects: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
             for (id, one) in &after.declared {
-                if let Some(effect) = effect(&before.declared[id], one) {
+                let found = before.declared.get(id).map_or_else(|| Some("start".to_owned()), |old| effect(old, one));
+                if let Some(effect) = found {
                     effects.entry(effect).or_default().insert(id.role.to_string());
                 }
             }

@@ -62,6 +62,7 @@ mod locked;
 mod logs_and_tools;
 mod maintenance;
 mod membership;
+mod metrics;
 mod mirror;
 mod mirror_commands;
 mod module_cases;

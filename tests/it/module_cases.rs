@@ -24,7 +24,7 @@ pub(crate) fn esplan(folder: &Path, args: &[&str]) -> Did {
     Did { code: output.status.code().unwrap_or(-1), stdout: text(&output.stdout), stderr: text(&output.stderr) }
 }
 
-fn with_module(name: &str, module: &str, cases: &str) -> TempDir {
+pub(crate) fn with_module(name: &str, module: &str, cases: &str) -> TempDir {
     let folder = tempfile::tempdir().expect("a folder");
     let tests = folder.path().join(format!("modules/{name}/tests"));
     fs::create_dir_all(&tests).expect("a folder");
@@ -132,7 +132,7 @@ fn a_copied_module_has_its_cases() {
 }
 
 /// The blocks of a page in one language.
-fn blocks(page: &str, language: &str) -> Vec<String> {
+pub(crate) fn blocks(page: &str, language: &str) -> Vec<String> {
     let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs").join(page);
     blocks_in(language, &fs::read_to_string(page).expect("a page"))
 }

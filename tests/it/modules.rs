@@ -71,6 +71,18 @@ roles {
 }
 "#;
 
+/// The modules for metrics. [`CLUSTER`] lacks them, to show that they change nothing unasked; their cases render them.
+pub(crate) const FOR_METRICS: [&str; 8] = [
+    "prometheus",
+    "alertmanager",
+    "node-exporter",
+    "instance-exporter",
+    "jmx-exporter",
+    "search-exporter",
+    "redis-exporter",
+    "nginx-exporter",
+];
+
 /// The shipped modules with the cluster file of a test.
 pub(crate) struct Golden<'a>(pub(crate) &'a str);
 
@@ -242,6 +254,7 @@ fn every_module_renders_the_same_files() {
         known.iter().filter_map(|name| name.strip_suffix(".kdl")).map(str::to_owned).collect();
     // systemd belongs to the host, and is no software of es_cluster.
     let known: BTreeSet<String> = known.into_iter().filter(|name| name != "systemd").collect();
+    let known: BTreeSet<String> = known.into_iter().filter(|name| !FOR_METRICS.contains(&name.as_str())).collect();
     assert_eq!(used, known, "a module without a role in this test");
 }
 

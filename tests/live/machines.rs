@@ -93,6 +93,13 @@ impl Machines {
         self.lab(&["exec"], &[host, "--", "sh", "-euc", script])
     }
 
+    /// The address at which the hosts reach this machine.
+    pub fn controller_address(&self) -> String {
+        let listed = fs::read_to_string(self.folder.join("hosts.json")).expect("hosts.json");
+        let listed: serde_json::Value = serde_json::from_str(&listed).expect("JSON");
+        listed["controller"]["address"].as_str().expect("an address").to_owned()
+    }
+
     /// The line of `cluster.kdl` that says how the hosts are reached.
     pub fn ssh_node(&self) -> String {
         let (folder, user) = (self.folder.display(), &self.user);

@@ -14,6 +14,7 @@
 mod adopt;
 mod adopted;
 mod advertised;
+mod alerting;
 mod alerts;
 mod arm;
 mod artifact;
@@ -60,6 +61,7 @@ mod machines;
 mod maintenance;
 mod masters;
 mod memcached;
+mod metrics;
 mod module_mistakes;
 mod moves;
 mod one_edit;

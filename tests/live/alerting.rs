@@ -1,0 +1,177 @@
+//! Real Prometheus and Alertmanager over SSH, with Kafka and a secured OpenSearch: what reaches a webhook, and what does not.
+
+use crate::lab::{Lab, record, signal, until};
+use crate::look;
+use crate::machines::Machines;
+use crate::metrics::instances_with;
+use crate::running::Beside;
+use crate::secured::ca;
+use crate::secured_search::{OPS, PATIENCE, SearchClient, write_files};
+use serde_json::{Value, json};
+use std::collections::BTreeSet;
+use std::io::{BufRead as _, BufReader, Read as _, Write as _};
+use std::net::{TcpListener, TcpStream};
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+/// The alerts that a restart raises fire sooner than by default, so only the silences keep them from the webhook. Those about
+/// the state of this machine are off. The only cluster manager may take long to restart.
+const CLUSTER: &str = r#"
+cluster "{cluster}" { user "es_cluster"; supervisor "supervisord"; }
+versions {
+    supervisord "4.3.0"; jdk "17.0.9"; kafka "4.4.0"; prometheus "2.42.0"; alertmanager "0.25.0"
+    opensearch "2.19.4" { plugin "opensearch-security" "2.19.4.0"; }
+}
+rollout { canary 1 soak="1s"; batch 1; on-failure "stop"; }
+hosts { "node[1-3]" address="{network}.[1-3]" transport="local"; }
+secrets { secret "first" "first.key" from="file"; secret "ops" "ops.password" from="file"; }
+ca "internal" certificate="first.pem" key="first"
+roles {
+    kafka "controller" on="node1" { process-roles "controller"; first-id 3001; heap "128m"; }
+    kafka "broker" on="node[2-3]" {
+        process-roles "broker"; heap "192m"; min-insync-replicas 1
+        topic "logs" partitions=2 replicas=2
+    }
+    opensearch on="node[2-3]" {
+        tls ca="internal"; user "ops"; password "ops"; heap "320m"
+        config { cluster.routing.allocation.disk.threshold_enabled #false; }
+        on "node3" { node-roles "data"; }
+    }
+    node-exporter on="node1" { ignored-mounts "^/(dev|opt|proc|sys)($|/)"; }
+    alertmanager on="node1" { webhook "test" url="{webhook}"; group-wait "1s"; group-interval "2s"; }
+    prometheus on="node1" {
+        interval "10s"
+        alert "InstanceDown" for="30s"; alert "DiskFull" for="0s"
+        alert "KafkaUnderReplicated" for="0s"; alert "SearchYellow" for="10s"; alert "SearchNoManager" for="10m"
+        alert "SearchDiskAboveWatermark" off=#true; alert "MemoryFull" off=#true; alert "ClockSkew" off=#true
+    }
+}
+"#;
+
+/// A receiver of Alertmanager's messages.
+struct Webhook {
+    url: String,
+    /// Each alert that was firing in a message, as `SUMMARY; NEXT`.
+    heard: Arc<Mutex<BTreeSet<String>>>,
+    listening: Beside<()>,
+}
+
+impl Webhook {
+    fn start(address: &str) -> Self {
+        let listener = TcpListener::bind((address, 0)).expect("a port");
+        listener.set_nonblocking(true).expect("a socket");
+        let url = format!("http://{}/", listener.local_addr().expect("an address"));
+        let heard = Arc::new(Mutex::new(BTreeSet::new()));
+        let of_thread = Arc::clone(&heard);
+        let listening = Beside::start(Duration::from_millis(100), (), move |()| {
+            while let Ok((stream, _)) = listener.accept() {
+                let alerts = firing_in(&received(&stream));
+                of_thread.lock().expect("a lock").extend(alerts);
+            }
+        });
+        Self { url, heard, listening }
+    }
+
+    fn heard(&self) -> BTreeSet<String> {
+        self.heard.lock().expect("a lock").clone()
+    }
+
+    #[track_caller]
+    fn until_it_hears(&self, beginning: &str) {
+        until(beginning, PATIENCE, || self.heard().iter().any(|alert| alert.starts_with(beginning)));
+        println!("heard: {beginning}");
+    }
+}
+
+/// Reads one request, and answers it.
+fn received(mut stream: &TcpStream) -> Value {
+    let mut reader = BufReader::new(stream);
+    let head = reader.by_ref().lines().map_while(Result::ok).take_while(|line| !line.is_empty());
+    let length = head.filter_map(|line| line.strip_prefix("Content-Length: ")?.parse().ok()).last();
+    let mut body = vec![0; length.expect("a length")];
+    reader.read_exact(&mut body).expect("a body");
+    stream.write_all(b"HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: 0\r\n\r\n").expect("an answer");
+    serde_json::from_slice(&body).expect("JSON")
+}
+
+fn firing_in(message: &Value) -> Vec<String> {
+    let firing = message["alerts"].as_array().expect("alerts").iter().filter(|alert| alert["status"] == "firing");
+    let words = |alert: &Value, name: &str| alert["annotations"][name].as_str().expect(name).to_owned();
+    firing.map(|alert| format!("{}; {}", words(alert, "summary"), words(alert, "next"))).collect()
+}
+
+fn active_silences(lab: &Lab) -> Vec<String> {
+    let all = look::json(&lab.address(1), 9193, "/api/v2/silences");
+    let active = all.as_array().expect("a list").iter().filter(|silence| silence["status"]["state"] == "active");
+    active.map(|silence| silence["matchers"].to_string()).collect()
+}
+
+#[test]
+#[ignore = "five Java processes, and silences that last two minutes"]
+fn failures_reach_a_webhook_and_a_rollout_does_not() {
+    let machines = Machines::up(3, "root", false);
+    let webhook = Webhook::start(&machines.controller_address());
+    let lab = Lab::over_ssh("alerting", &CLUSTER.replace("{webhook}", &webhook.url), machines);
+    write_files(&lab, &[("first", &ca("first"))]);
+    converge(&lab);
+    a_rollout_raises_no_alert(&lab, &webhook);
+    a_node_that_dies_during_a_rollout_does(&lab, &webhook);
+
+    signal(lab.pid("kafka-broker", "node3"), "KILL");
+    let full =
+        "mkdir -p /mnt/data && mount -t tmpfs -o size=1m disk /mnt/data && head -c 1048576 /dev/zero >/mnt/data/all";
+    lab.machines.as_ref().expect("machines").inside("node2", full);
+    webhook.until_it_hears("/mnt/data on node2 is 100% full; esplan status");
+    webhook.until_it_hears("kafka-broker@node3 has ended, and was started again; esplan logs kafka-broker@node3");
+    println!("{:#?}", webhook.heard());
+    webhook.listening.end();
+}
+
+fn converge(lab: &Lab) {
+    lab.esplan(&["lock"]).expect(0);
+    let refused = lab.esapply(&["--only", "alertmanager"]).text();
+    let remedy = refused.lines().find_map(|line| line.find("mkdir -p /usr/share").map(|start| &line[start..]));
+    lab.machines.as_ref().expect("machines").inside("node1", remedy.unwrap_or_else(|| panic!("{refused}")));
+    lab.esapply(&[]).expect(0);
+    let (status, answer) =
+        SearchClient::new(lab, 2, Some(OPS)).send("PUT", "/logs?wait_for_active_shards=2", Some(&json!({})));
+    assert_eq!(status, 200, "{answer}");
+    let collected = [
+        ("up==1", 10),
+        ("elasticsearch_cluster_health_status", 2),
+        ("kafka_controller_kafkacontroller_activecontrollercount", 1),
+        ("kafka_server_replicamanager_underreplicatedpartitions", 2),
+    ];
+    for (query, instances) in collected {
+        until(query, PATIENCE, || instances_with(lab, query).len() == instances);
+    }
+}
+
+fn a_rollout_raises_no_alert(lab: &Lab, webhook: &Webhook) {
+    println!("{}", lab.run("esapply", &["restart", "all", "--yes"]).expect(0).text());
+    until("the end of the silences", PATIENCE, || active_silences(lab).is_empty());
+    assert_eq!(instances_with(lab, "ALERTS"), BTreeSet::new(), "no alert outlasts its silence");
+    assert_eq!(webhook.heard(), BTreeSet::new());
+    let fired =
+        look::json(&lab.address(1), 9090, "/api/v1/query?query=last_over_time(ALERTS{alertstate='firing'}[1h])");
+    println!("silenced: {fired}");
+    for name in ["InstanceRestarted", "KafkaUnderReplicated"] {
+        assert!(fired.to_string().contains(name), "the rollout has not raised {name}: {fired}");
+    }
+}
+
+/// The broker is frozen, so that its supervisor does not start it again, and the rollout waits for it. The search node is killed.
+fn a_node_that_dies_during_a_rollout_does(lab: &Lab, webhook: &Webhook) {
+    let restarted = || record(&lab.prefix("node2").join("run/kafka-broker.proc"), "pid");
+    let (first, second) = (restarted(), lab.pid("kafka-broker", "node3"));
+    let mut rollout = lab.command("esapply", &["restart", "kafka-broker@node2", "--yes"]).spawn().expect("esapply");
+    until("the restart", PATIENCE, || restarted() != first);
+    signal(second, "STOP");
+    signal(lab.pid("opensearch", "node3"), "KILL");
+    webhook.until_it_hears("kafka-broker@node3 does not answer; esplan logs kafka-broker@node3 --errors");
+    assert!(active_silences(lab).iter().any(|matchers| matchers.contains("kafka-broker@node2")));
+    signal(second, "CONT");
+    webhook.until_it_hears("opensearch@node3 has ended, and was started again; esplan logs opensearch@node3");
+    assert!(rollout.wait().expect("a child").success());
+    assert!(!webhook.heard().iter().any(|alert| alert.starts_with("kafka-broker@node2")), "{:?}", webhook.heard());
+}

@@ -1,6 +1,7 @@
 //! The indexer on a secured Kafka and OpenSearch: its documents, a message that the index refuses, and the deletion of indices.
 
 use crate::flow_support::{INDICES, append, documents, log_folder, provide_collector};
+use crate::ingest_build::provide_ingest_build;
 use crate::lab::{Lab, until};
 use crate::secured::ca;
 use crate::secured_search::{CA, OPS, PATIENCE, SMALL, SearchClient, TLS, write_files};
@@ -10,13 +11,18 @@ use std::time::{Duration, SystemTime};
 
 const DAY: Duration = Duration::from_hours(24);
 
+/// The place of a further role, and the manual's role for the messages that were set aside.
+const LAST_ROLE: &str = "// no further role";
+const SECOND_INDEXER: &str =
+    r#"indexer "refused" on="node1" service="refused" { topic "log-lines-refused"; field "status" type="long"; }"#;
+
 fn cluster() -> String {
     format!(
         r#"
 cluster "{{cluster}}" {{ user "es_cluster"; supervisor "supervisord"; }}
 versions {{
     supervisord "4.3.0"; jdk "17.0.9"; kafka "4.4.0"
-    opensearch "2.19.1" {{ plugin "opensearch-security" "2.19.1.0"; }}
+    opensearch "2.19.4" {{ plugin "opensearch-security" "2.19.4.0"; }}
 }}
 rollout {{ canary 1 soak="1s"; }}
 hosts {{ "node[1-2]" address="{{network}}.[1-2]" transport="local"; }}
@@ -31,6 +37,7 @@ roles {{
     opensearch on="node1" {{ {SMALL} {TLS} }}
     shipper on="node2" {{ logs "app" files="/var/tmp/es_cluster/{{cluster}}/apps/node2/*.log" format="json"; }}
     indexer on="node[1-2]" {{ keep "30d"; field "status" type="long"; }}
+    {LAST_ROLE}
 }}
 "#
     )
@@ -96,10 +103,15 @@ fn lines_of_any_shape_are_found_by_their_fields(log: &IndexedLog) {
     log.write(&json!({"status": {"code": "odd"}, "user": "a text", "": 1, "a..b": null, "_id": "taken"}));
     log.write(&json!({"status": "none", "long": "x".repeat(40_000), "y".repeat(20_000): [0, 1]}));
     log.write(&many.into());
-    append(&log.file, format!("{{\"case\":\"deep\",\"a\":{}{}}}\n", "[".repeat(3000), "]".repeat(3000)).as_bytes());
-    for field in ["user.id=7", "status.code=odd", "_id=taken", "status=none", "key1999=1999", "case=deep"] {
+    log.write(&json!({"case": "wide", "k".repeat(4000): vec![0; 1500]}));
+    // One write makes one message of them, which the indexer could not decode with all levels of the first line.
+    let deep = format!("{}\"abyss\"{}", "{\"a\":".repeat(40), "}".repeat(40));
+    append(&log.file, &[deep.as_bytes(), b"\n{\"case\":\"bytes\",\"a\":\"\xff\xfe\"}\n"].concat());
+    for field in ["user.id=7", "status.code=odd", "_id=taken", "status=none", "key1999=1999", "case=wide", "case=bytes"]
+    {
         log.await_field(field);
     }
+    assert_eq!(log.indices_with(&json!({"match": {"message": "abyss"}})).len(), 1);
     let ask = |method: &str, path: &str, body: Option<&Value>| log.ask(method, path, body);
     let failed = documents(&ask, &json!({"range": {"typed.status": {"gte": 500}}})).expect("an answer");
     let [document] = failed.as_slice() else { panic!("{failed:?}") };
@@ -122,8 +134,11 @@ fn a_refused_message_is_named_and_set_aside(log: &IndexedLog) {
     let yesterday = SystemTime::now() - DAY;
     log.write(&json!({"case": "before", "time": rfc_3339(yesterday)}));
     let index = log.await_field("case=before");
-    let strict = json!({"typed": {"properties": {"status": {"type": "long", "ignore_malformed": false}}}});
-    log.put(&format!("/{index}/_mapping"), &json!({"properties": strict}));
+    let ignore_malformed = |is_ignored: bool| {
+        let typed = json!({"properties": {"status": {"type": "long", "ignore_malformed": is_ignored}}});
+        log.put(&format!("/{index}/_mapping"), &json!({"properties": {"typed": typed}}));
+    };
+    ignore_malformed(false);
     log.write(&json!({"case": "refused", "status": "quetzal", "time": rfc_3339(yesterday)}));
     let mut status = String::new();
     until("a stalled partition", PATIENCE, || {
@@ -131,13 +146,14 @@ fn a_refused_message_is_named_and_set_aside(log: &IndexedLog) {
         status.contains("at offset")
     });
     assert!(status.contains("esapply run set-aside"), "{status}");
+    log.write(&json!({"case": "meanwhile"}));
+    log.await_field("case=meanwhile");
 
+    let indexers = || ["node1", "node2"].map(|host| log.lab.pid("indexer", host));
+    let before = indexers();
     let ran = log.lab.run("esapply", &["run", "set-aside", "--yes"]).expect(0);
     let (place, _) = ran.stdout.split_once(" goes to log-lines-refused").expect("a message");
     assert!(status.contains(place), "{place}\n{status}");
-    let consume = ["--topic", "log-lines-refused", "--from-beginning", "--max-messages", "1", "--timeout-ms", "120000"];
-    let copy = log.lab.run("esapply", &[&["tool", "kafka", "console-consumer"], &consume[..]].concat()).expect(0);
-    assert!(copy.stdout.contains("quetzal"), "{}", copy.text());
 
     // The shipper takes the partitions in turn.
     for number in 0..7 {
@@ -147,6 +163,15 @@ fn a_refused_message_is_named_and_set_aside(log: &IndexedLog) {
     until("a healthy platform", PATIENCE, || log.lab.esplan(&["status"]).code == 0);
     let again = log.lab.run("esapply", &["run", "set-aside", "--yes"]).expect(0);
     assert!(again.stdout.contains("nothing is left to do"), "{}", again.text());
+    assert_eq!(indexers(), before);
+
+    assert!(log.indices_with(&json!({"term": {"fields": "case=refused"}})).is_empty());
+    ignore_malformed(true);
+    log.lab.edit(LAST_ROLE, SECOND_INDEXER);
+    log.lab.esapply(&[]).expect(0);
+    assert_eq!(log.await_field("case=refused"), index);
+    log.lab.edit(SECOND_INDEXER, LAST_ROLE);
+    log.lab.esapply(&[]).expect(0);
 }
 
 fn only_our_indices_without_a_recent_arrival_are_deleted(log: &IndexedLog) {
@@ -180,6 +205,7 @@ fn only_our_indices_without_a_recent_arrival_are_deleted(log: &IndexedLog) {
 fn lines_are_indexed_set_aside_and_deleted_on_a_secured_platform() {
     let lab = Lab::new("indexing", &cluster());
     write_files(&lab, &[("first", &ca("first"))]);
+    provide_ingest_build(&lab, "2.19.4");
     provide_collector(&lab);
     let file = log_folder(&lab, "node2").join("app.log");
     let log = IndexedLog { search: SearchClient::new(&lab, 1, Some(OPS)), lab, file };

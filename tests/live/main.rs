@@ -44,6 +44,7 @@ mod held;
 mod hostile;
 mod import;
 mod indexing;
+mod ingest_build;
 mod installs;
 mod journals;
 mod judged;

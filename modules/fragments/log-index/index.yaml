@@ -56,7 +56,8 @@ connectors:
     # An error just after a recovery does not start the connector's timer. Without a further level it would never try again.
     - [logs/index-1]
 {%- endif %}
-    retry_interval: 1s
+    # After an error on every node it lets one message through in this time. Others must get past a refused one.
+    retry_interval: 200ms
     sending_queue:
       enabled: false
 exporters:

@@ -17,7 +17,8 @@ NOT_FOUND = 404
 
 def own_indices(client: Client, prefix: str, cluster: str) -> List[str]:
     """The open indices that have a name of ours, and were made from the template of this platform."""
-    mappings = client.call("GET", f"/{prefix}-*/_mapping?expand_wildcards=open&filter_path=*.mappings._meta").json() or {}
+    path = f"/{prefix}-*/_mapping?expand_wildcards=open&filter_path=*.mappings._meta"
+    mappings = client.call("GET", path).json() or {}
     dated = re.compile(re.escape(prefix) + r"-\d{4}\.\d\d\.\d\d")
     made_by = {name: about["mappings"]["_meta"].get("es_cluster") for name, about in mappings.items()}
     return sorted(name for name in made_by if dated.fullmatch(name) and made_by[name] == cluster)

@@ -16,7 +16,8 @@ fn lab() -> Lab {
         opensearch "data" on="node2" {{
             node-roles "data"; {SMALL} {TLS}
             repository "backups" folder="FOLDER" every="10s" keep="25s" late-after="40s"
-        }}"#
+        }}
+        curator on="node1" {{ delete-after 30; }}"#
     );
     let lab = Lab::new("backup", &cluster(CA, &roles));
     let folder = lab.controller.with_file_name("backups");
@@ -98,6 +99,24 @@ fn only_partial_snapshots_follow(lab: &Lab, client: &SearchClient) -> String {
     last
 }
 
+/// The data stream `events`, with one document in each of its two indices.
+fn create_data_stream(client: &SearchClient) {
+    let template = json!({ "index_patterns": ["events*"], "data_stream": {} });
+    assert_eq!(client.send("PUT", "/_index_template/events", Some(&template)).0, 200);
+    let event = json!({ "@timestamp": 1 });
+    assert_eq!(client.send("PUT", "/events/_create/1", Some(&event)).0, 201);
+    assert_eq!(client.status("POST", "/events/_rollover"), 200);
+    assert_eq!(client.send("PUT", "/events/_create/2", Some(&event)).0, 201);
+}
+
+fn a_data_stream_is_restored(lab: &Lab, client: &SearchClient, snapshot: &str) {
+    for (more, name) in [(&[][..], "events"), (&["--as", "events-old"], "events-old"), (&["--replace"], "events")] {
+        restore(lab, &[&["events", "--from", snapshot], more].concat()).expect(0);
+        assert_eq!(documents(client, name), [1, 2], "{more:?}");
+        assert_eq!(client.status("GET", &format!("/_data_stream/{name}")), 200);
+    }
+}
+
 #[test]
 #[ignore = "six minutes"]
 fn a_platform_is_destroyed_made_anew_and_has_every_document_of_its_last_whole_snapshot() {
@@ -106,6 +125,7 @@ fn a_platform_is_destroyed_made_anew_and_has_every_document_of_its_last_whole_sn
     lab.esplan(&["lock"]).expect(0);
     lab.esapply(&[]).expect(0);
     lab.esplan(&["--detailed-exitcode"]).expect(0);
+    create_data_stream(&client);
     let writer = start_writer(vec![client.clone()]);
     let first = next_backup(&lab);
     assert_eq!(client.status("PUT", "/_snapshot/backups/by-hand?wait_for_completion=true"), 200);
@@ -120,6 +140,11 @@ fn a_platform_is_destroyed_made_anew_and_has_every_document_of_its_last_whole_sn
     assert!(documents(&client, "logs-1").len() > saved.len(), "the writer has gone on");
     assert!(exists(&client, "by-hand"));
     writer.end();
+    // A job that deletes indices is a point of no return.
+    lab.edit("delete-after 30;", "delete-after 30; schedule \"delete\" at=\"02:17\";");
+    let halted = lab.esapply(&[]).expect(4);
+    assert!(halted.text().contains("is PARTIAL: it lacks shards of lost"), "{}", halted.text());
+    assert!(!lab.prefix("node1").join("conf/scheduler/current").exists());
 
     lab.run("esapply", &["destroy", "--purge-data", "--confirm", &lab.cluster]).expect(0);
     lab.esapply(&[]).expect(0);
@@ -138,5 +163,9 @@ fn a_platform_is_destroyed_made_anew_and_has_every_document_of_its_last_whole_sn
     let replaced = restore(&lab, &["logs-1", "--from", &last, "--replace"]).expect(0);
     assert!(replaced.stdout.contains("saved logs-1 in "), "{}", replaced.stdout);
     assert_eq!(documents(&client, "logs-1"), saved);
+    a_data_stream_is_restored(&lab, &client, &last);
+
+    lab.edit("delete-after 30;", "delete-after 20;");
+    assert!(lab.esapply(&[]).expect(0).text().contains("back up opensearch: done"));
     lab.esplan(&["--detailed-exitcode"]).expect(0);
 }

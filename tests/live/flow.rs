@@ -3,7 +3,7 @@
 use crate::flow_sources::{SOURCES, check_sources};
 use crate::flow_support::{
     Ask, LineCount, LineWriter, VERSIONS, WrittenLines, append, ask_open, await_documents, await_lines, collector_pid,
-    log_folder, provide_collector,
+    count_lines, log_folder, provide_collector,
 };
 use crate::lab::{Lab, alive, record, signal, until};
 use serde_json::{Map, Value, json};
@@ -60,27 +60,29 @@ impl Traffic<'_> {
         until("more lines", PATIENCE, || self.writers[0].written() >= goal);
     }
 
+    fn written(&self) -> Vec<WrittenLines> {
+        self.writers.iter().map(LineWriter::so_far).collect()
+    }
+
     #[track_caller]
     fn is_exact_after(&self, event: &str) {
         self.goes_on_for(1);
-        let written: Vec<WrittenLines> = self.writers.iter().map(LineWriter::so_far).collect();
+        let written = self.written();
         assert_eq!(await_lines(self.ask, &written, PATIENCE), LineCount::default(), "after {event}");
         println!("{event}: {} lines, 0 missing, 0 twice", written.iter().map(|lines| lines.count).sum::<u64>());
     }
 
-    /// Kills a Collector, and waits until its supervisor has started another one.
-    fn crash(&self, role: &str, host: &str) {
+    /// Kills the process of a Collector that `victim` finds, and waits until its supervisor has started another one.
+    fn kill(&self, role: &str, host: &str, victim: fn(&Lab, &str, &str) -> u32) {
         let (parent, collector) = (self.lab.pid(role, host), collector_pid(self.lab, role, host));
-        signal(collector, "KILL");
+        signal(victim(self.lab, role, host), "KILL");
         let path = self.lab.prefix(host).join(format!("run/{role}.proc"));
         until("a new process", PATIENCE, || record(&path, "pid").is_some_and(|pid| pid != parent && alive(pid)));
+        until("the end of the old one", PATIENCE, || !alive(collector));
     }
 
     fn stop(&self, target: &str) {
-        let waivers = ["outage", "quorum", "max-unavailable", "kafka.controllers", "opensearch.only-copy"];
-        let waivers: Vec<String> = waivers.iter().map(|rule| format!("--waive={rule}=a test")).collect();
-        let args = ["stop", target, "--yes"].into_iter().chain(waivers.iter().map(String::as_str));
-        self.lab.run("esapply", &args.collect::<Vec<_>>()).expect(0);
+        self.lab.run("esapply", &["stop", target, "--yes", "--waive", "outage=a test"]).expect(0);
     }
 
     fn start(&self, target: &str) {
@@ -113,6 +115,7 @@ fn odd_lines() -> Vec<Vec<u8>> {
         Value::Object(fields).to_string(),
         json!({"value": "v".repeat(40_000)}).to_string(),
         format!(r#"{{"deep": {}{}}}"#, "[".repeat(5000), "]".repeat(5000)),
+        format!("{}1{}", r#"{"deep":"#.repeat(40), "}".repeat(40)),
         "x".repeat(2_000_000),
     ];
     lines.extend((0..100).map(|number| format!("{number} {}", "y".repeat(20_000))));
@@ -164,9 +167,9 @@ fn no_line_is_lost_or_doubled_through_crashes_and_outages() {
     traffic.is_exact_after("odd lines");
 
     for (host, writer) in APPS.iter().zip(&traffic.writers) {
-        traffic.crash("shipper", host);
+        traffic.kill("shipper", host, collector_pid);
         writer.rotate();
-        traffic.crash("indexer", "node1");
+        traffic.kill("indexer", "node1", collector_pid);
         traffic.goes_on_for(5);
         writer.rotate();
     }
@@ -175,9 +178,11 @@ fn no_line_is_lost_or_doubled_through_crashes_and_outages() {
     // The lines in flight are sent again, and those of app2 and app3 under the name of a rotated file.
     traffic.stop("kafka");
     write_odd_lines("app2");
+    let backlog = log_folder(&lab, "app1").join("odd-backlog.log");
+    append(&backlog, format!("{}\n", json!({"filling": "z".repeat(185)})).repeat(1_000_000).as_bytes());
     traffic.goes_on_for(20);
     traffic.writers.iter().for_each(LineWriter::rotate);
-    traffic.crash("shipper", "app2");
+    traffic.kill("shipper", "app2", Lab::pid);
     traffic.stop("shipper@app3");
     traffic.writers[2].rotate();
     traffic.goes_on_for(40);
@@ -186,6 +191,7 @@ fn no_line_is_lost_or_doubled_through_crashes_and_outages() {
         println!("without Kafka the shipper of {host} had at most {peak} MiB");
         assert!(peak < 128, "{peak} MiB");
     }
+    fs::write(backlog, "").expect("200 MB that need not be indexed");
     traffic.start("kafka");
     traffic.start("shipper@app3");
     traffic.is_exact_after("a minute without Kafka");
@@ -193,13 +199,15 @@ fn no_line_is_lost_or_doubled_through_crashes_and_outages() {
 
     traffic.stop("opensearch");
     traffic.goes_on_for(30);
-    traffic.crash("indexer", "node1");
+    traffic.kill("indexer", "node1", Lab::pid);
     traffic.goes_on_for(30);
     traffic.start("opensearch");
     traffic.is_exact_after("a minute without OpenSearch");
 
     traffic.block_writes(true);
     traffic.goes_on_for(15);
+    let held_back = count_lines(&ask, &traffic.written()).expect("a count").missing;
+    assert!(held_back > 30 * u64::from(LINES_PER_SECOND), "only {held_back} lines wait");
     traffic.block_writes(false);
     traffic.is_exact_after("a write block");
 
@@ -213,5 +221,6 @@ fn no_line_is_lost_or_doubled_through_crashes_and_outages() {
 
     let written = traffic.writers.map(LineWriter::finish);
     assert_eq!(await_lines(&ask, &written, PATIENCE), LineCount::default());
+    println!("{}", lab.esplan(&["status"]).expect(0).stdout);
     lab.esplan(&["--detailed-exitcode"]).expect(0);
 }

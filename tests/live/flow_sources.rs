@@ -43,6 +43,8 @@ pub fn check_sources(lab: &Lab, host: &str, address: &str, ask: Ask<'_>) {
     let folder = log_folder(lab, host);
     fs::create_dir(folder.join("events")).expect("a folder");
     let request = |path: &str| format!("10.0.0.7 - - [31/Jan/2026:16:02:11 +0100] \"GET /{path} HTTP/1.1\" 200 5\n");
+    // An indexer could not decode the fields of this line, nor then the lines that share its message.
+    let deep = format!("{}1{}", r#"{"d":"#.repeat(40), "}".repeat(40));
     let files = [
         ("access.log.2.gz", request("compressed")),
         ("access.log.1", request("rotated")),
@@ -51,7 +53,10 @@ pub fn check_sources(lab: &Lab, host: &str, address: &str, ask: Ask<'_>) {
             "events/a.log",
             r#"{"a": 1, "time": "2026-01-31T15:02:11.5Z", "level": "warn", "user": {"id": 7}}"#.to_owned() + "\n",
         ),
-        ("events/b.log", "{\"b\": 1, \"ts\": 1769871731.25}\n{\"c\": 1, \"time\": 1769871731750}\n".to_owned()),
+        (
+            "events/b.log",
+            "{\"b\": 1, \"ts\": 1769871731.25}\n{\"c\": 1, \"time\": 1769871731750}\n".to_owned() + &deep + "\n",
+        ),
         ("java.log", format!("{TRACE}\n[2026-02-01 00:02:12,000] INFO again\n")),
         ("other.log", "born 1980-01-01 10:00:00\n".to_owned()),
     ];
@@ -74,8 +79,9 @@ pub fn check_sources(lab: &Lab, host: &str, address: &str, ask: Ask<'_>) {
     assert_eq!(requests[1]["file"], folder.join("access.log.1").display().to_string());
     assert_eq!(requests[1]["host"], host);
 
-    let events = of_source(ask, "events", 3);
-    assert_eq!(times(&events), [WRITTEN + 500, WRITTEN + 250, WRITTEN + 750]);
+    let events = of_source(ask, "events", 4);
+    assert_eq!(times(&events[..3]), [WRITTEN + 500, WRITTEN + 250, WRITTEN + 750]);
+    assert_eq!(events[3]["message"], deep);
     assert!(has_field(&events[0], "user.id=7") && events[0]["level"] == "warn", "{}", events[0]);
 
     let entries = of_source(ask, "java", 2);
@@ -132,12 +138,25 @@ fn without_kafka_a_shipper_writes_to_the_index_itself() {
     assert!(status.contains("can't read these logs") && status.contains("app1/private.log"), "{status}");
     fs::remove_file(private).expect("the file");
 
+    check_free_config(&lab, &ask);
+}
+
+/// A key that the Collector does not know is rejected before the switch; the right one takes effect.
+fn check_free_config(lab: &Lab, ask: Ask<'_>) {
     let running = lab.pid("shipper", "app1");
-    lab.edit(
-        "syslog-port 5514",
-        "syslog-port 5514; config { receivers { \"file_log/nginx\" { encodin \"utf-16le\"; }; }; }",
-    );
-    let rejected = lab.esapply(&[]);
-    assert!(rejected.code != 0 && rejected.text().contains("invalid keys: encodin"), "{}", rejected.text());
+    let with_typo = r#"
+        logs "legacy" files="FOLDER/legacy.txt"
+        config { receivers { "file_log/legacy" { encodin "utf-16le"; }; }; }
+        syslog-port"#;
+    let folder = log_folder(lab, "app1");
+    lab.edit("syslog-port", &with_typo.replace("FOLDER", &folder.display().to_string()));
+    let rejected = lab.esapply(&[]).expect(4).text();
+    assert!(rejected.contains("invalid keys: encodin"), "{rejected}");
     assert_eq!(lab.pid("shipper", "app1"), running, "nothing was switched");
+
+    lab.edit("encodin", "encoding");
+    lab.esapply(&[]).expect(0);
+    let wide: Vec<u8> = "grüße\n".encode_utf16().flat_map(u16::to_le_bytes).collect();
+    append(&folder.join("legacy.txt"), &wide);
+    assert_eq!(of_source(ask, "legacy", 1)[0]["message"], "grüße");
 }

@@ -23,7 +23,12 @@ impl Run<'_> {
         let hosts = hosts.into_iter().collect();
         self.tell(EventKind::Began { run: self.options.run.clone(), steps, hosts }).await;
         Box::pin(self.begin_heartbeat_count()).await;
-        let (end, done) = self.extending_silences(Box::pin(self.do_all_steps())).await;
+        let (mut end, done) = self.extending_silences(Box::pin(self.do_all_steps())).await;
+        if end == RunEnd::Done
+            && let Err(halt) = self.extending_silences(Box::pin(self.prove_flow())).await
+        {
+            end = worse(None, halt).unwrap_or(RunEnd::Interrupted);
+        }
         if matches!(end, RunEnd::Failed { .. } | RunEnd::Stale { .. }) && !self.cancel.is_forced() {
             self.extending_silences(Box::pin(self.start_recreated())).await;
         }

@@ -9,7 +9,7 @@ use super::step_error::StepError;
 use super::subject::EventSubject;
 use crate::inventory::{HeartbeatArrivals, HeartbeatRange, WrittenHeartbeat};
 use crate::model::{HostName, ServiceName};
-use crate::plan::{Step, StepId, StepKind};
+use crate::plan::{Step, StepId, StepKind, Wave};
 use std::collections::BTreeSet;
 
 /// How often the store is asked before it counts as down.
@@ -18,7 +18,9 @@ const TRIES: u32 = 3;
 impl Run<'_> {
     /// Checks the flow before a step that may disturb it, unless the last check is good enough for the step.
     pub(super) async fn check_flow_before(&self, step: &Step) -> Result<(), StepError> {
-        let Some(watch) = self.flow_watch().filter(|_| step.may_disturb_flow()) else { return Ok(()) };
+        // No gate follows a stop.
+        let is_gated = step.may_disturb_flow() && step.wave != Some(Wave::Stop);
+        let Some(watch) = self.flow_watch().filter(|_| is_gated) else { return Ok(()) };
         let rolls = step.kind.rolls();
         let Some(service) = step.kind.service().or(rolls.first().map(|roll| &roll.service)) else { return Ok(()) };
         let _alone = self.flow_check.lock().await;
@@ -62,8 +64,7 @@ impl FlowWatch<'_> {
         let mut arrivals = HeartbeatArrivals::default();
         if !demand.by_host.is_empty() && !self.is_waived() {
             self.add_bursts(&mut demand).await;
-            // After a change the flow may take a while to recover.
-            let limit = if self.run.state().flow.working.is_empty() { self.flow.late } else { self.flow.within };
+            let limit = if self.is_recovering() { self.flow.within } else { self.flow.late };
             let wait = Wait::new(step, EventSubject::Service(self.flow.service.name.clone()), ARRIVE, limit);
             arrivals = self.await_demand(&wait, &demand).await?.arrivals;
         }
@@ -71,6 +72,12 @@ impl FlowWatch<'_> {
             self.warn(text).await;
         }
         Ok(())
+    }
+
+    /// Whether the flow has worked, and should return by itself after the changes so far. That may take a while.
+    fn is_recovering(&self) -> bool {
+        let flow = &self.run.state().flow;
+        !flow.working.is_empty() && !flow.may_await_carriers
     }
 
     /// Leaves out the hosts that are not worth a wait: they write nothing, or what they write has been late for a while.
@@ -112,6 +119,8 @@ impl FlowWatch<'_> {
         let flow = &mut state.flow;
         let worked = std::mem::take(&mut flow.working);
         let was_partial = std::mem::replace(&mut flow.is_partial, is_partial);
+        flow.was_partial_before |= is_partial && flow.broken_before.is_none();
+        flow.may_await_carriers = false;
         flow.changed.clear();
         for (host, awaited) in demand.by_host {
             if awaited.left(arrivals) == 0 || has_gap(&awaited) {
@@ -125,7 +134,8 @@ impl FlowWatch<'_> {
         };
         let mut warnings = Vec::new();
         if !broken.is_empty() {
-            warnings.push(format!("heartbeats from {} do not arrive {when}; no gate waits for them", named(&broken)));
+            let waits = if flow.broken_before.is_none() { "no gate waits" } else { "only the end of the run waits" };
+            warnings.push(format!("heartbeats from {} do not arrive {when}; {waits} for them", named(&broken)));
         }
         if is_partial && !was_partial {
             warnings.push(format!("only a part of the heartbeats arrives {when}; a gate fails only if none does"));

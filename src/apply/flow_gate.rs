@@ -1,10 +1,10 @@
 //! The gates that heartbeats decide: the end of each canary, and `healthy` of the services that carry them.
 
 use super::flow_wait::{ARRIVE, AwaitedHeartbeats, HeartbeatDemand};
-use super::flow_watch::{FlowWatch, named};
+use super::flow_watch::FlowWatch;
 use super::gate::Wait;
 use super::run::Run;
-use super::step_error::{Cause, StepError};
+use super::step_error::StepError;
 use super::subject::EventSubject;
 use crate::desired::{DesiredService, Instance};
 use crate::inventory::ProcessObservation;
@@ -51,13 +51,8 @@ impl FlowWatch<'_> {
     }
 
     fn waits_for_carriers(&self, id: &InstanceId) -> bool {
-        let is_pending = |roll: &Roll| {
-            let carries = self.run.platform.declared.get(&roll.instance).and_then(Instance::carries).is_some();
-            carries && roll.switches() && !self.run.state().switched.contains_key(&roll.instance)
-        };
         let carries = self.run.platform.declared.get(id).and_then(Instance::carries).is_some();
-        let mut rolls = self.run.plan.steps.iter().flat_map(|step| step.kind.rolls());
-        !carries && self.run.platform.running_elsewhere.contains_key(id) && rolls.any(is_pending)
+        !carries && self.run.platform.running_elsewhere.contains_key(id) && self.has_pending_carriers()
     }
 
     /// Whether a step is the first write of a setting that lasts.
@@ -108,17 +103,10 @@ impl FlowWatch<'_> {
         if gate.is_canary && !demand.takes_any {
             self.add_bursts(&mut demand).await;
         }
-        let end = self.await_demand(&Wait::new(step, gate.subject.clone(), ARRIVE, gate.within), &demand).await?;
-        if let Some(why) = end.unmet {
-            let why = format!("lines do not arrive after the change of {}: {why}", gate.subject);
-            let help = format!(
-                "if the change has to interrupt them: --waive {}=REASON",
-                self.flow.service.module.heartbeats_waiver()
-            );
-            return Err(StepError::new(Cause::Gate, format!("{why} ({help})")));
-        }
+        let wait = Wait::new(step, gate.subject.clone(), ARRIVE, gate.within);
+        let arrivals = self.insist_on(&wait, &demand, &format!("after the change of {}", gate.subject)).await?;
         let mut state = self.run.state();
-        for (host, awaited) in demand.by_host.into_iter().filter(|(_, awaited)| awaited.left(&end.arrivals) == 0) {
+        for (host, awaited) in demand.by_host.into_iter().filter(|(_, awaited)| awaited.left(&arrivals) == 0) {
             state.flow.confirm(&host, awaited.last);
         }
         if gate.is_canary {
@@ -137,17 +125,7 @@ impl FlowWatch<'_> {
         let starts = |host: &HostName| !gate.is_canary && !is_stopped && !is_partial && self.is_new(host);
         let is_awaited = |host: &&HostName| works(host) || ((suspects_change || starts(host)) && self.has_way(host));
         let hosts: Vec<HostName> = gate.hosts.iter().filter(is_awaited).cloned().collect();
-        let mut last = self.read_last(&hosts).await;
-        // Only a change of the writer itself is to blame for a host that writes nothing.
-        let is_changed = |host: &HostName| {
-            self.flow.senders.get(host).is_some_and(|one| gate.subject == EventSubject::Instance(one.writer.id.clone()))
-        };
-        last.retain(|host, last| is_changed(host) || !self.flow.is_late(last.age_of(last.time)));
-        let silent: Vec<&HostName> = hosts.iter().filter(|host| works(host) && !last.contains_key(*host)).collect();
-        if !silent.is_empty() {
-            self.run.state().flow.working.retain(|host, _| !silent.contains(&host));
-            self.warn(format!("no new heartbeat can be read on {}; no gate waits for it", named(silent))).await;
-        }
+        let last = self.read_writing(&hosts, &gate.subject).await;
         let takes_any = is_partial && !suspects_change;
         let state = self.run.state();
         let by_host = last.into_iter().map(|(host, last)| {

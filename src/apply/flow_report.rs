@@ -10,7 +10,7 @@ use super::subject::EventSubject;
 use crate::history::HeartbeatCount;
 use crate::inventory::{HeartbeatArrivals, HeartbeatRange};
 use crate::model::HostName;
-use crate::plan::{StepId, Wave};
+use crate::plan::StepId;
 use std::collections::{BTreeMap, BTreeSet};
 use tokio::time::{Instant, sleep_until};
 
@@ -21,6 +21,8 @@ impl Run<'_> {
     /// Reads where each host is in its count when the run begins.
     pub(super) async fn begin_heartbeat_count(&self) {
         let Some(watch) = self.flow_watch() else { return };
+        let stopped = watch.stopped_hosts();
+        self.state().flow.stopped = stopped;
         let hosts = watch.hosts();
         tokio::select! {
             biased;
@@ -59,7 +61,10 @@ impl FlowWatch<'_> {
         }
         let broken = self.run.state().flow.broken_before.clone().unwrap_or_default();
         notes.extend((!broken.is_empty()).then(|| format!("before the run none arrived from {}", named(&broken))));
-        let unread: Vec<_> = self.flow.senders.keys().copied().filter(|host| !last.contains_key(*host)).collect();
+        let stopped = self.run.state().flow.stopped.clone();
+        notes.extend((!stopped.is_empty()).then(|| format!("not counted: {}, stopped on purpose", named(&stopped))));
+        let is_unread = |host: &&HostName| !last.contains_key(*host) && !stopped.contains(*host);
+        let unread: Vec<_> = self.flow.senders.keys().copied().filter(is_unread).collect();
         notes.extend((!unread.is_empty()).then(|| format!("the last one can't be read on {}", named(unread))));
         HeartbeatReport { count, notes }
     }
@@ -67,7 +72,7 @@ impl FlowWatch<'_> {
     /// The hosts whose heartbeats are expected to arrive again, however long the flow takes to recover.
     fn recovering(&self, end: &RunEnd) -> BTreeSet<HostName> {
         let state = self.run.state();
-        let stops = self.run.plan.steps.iter().any(|step| step.wave == Some(Wave::Stop));
+        let stops = self.run.plan.has_stops();
         let is_back = !state.rolled_back.is_empty() || state.flow.has_put_back;
         if !stops && (*end == RunEnd::Done || is_back) { state.flow.have_worked.clone() } else { BTreeSet::new() }
     }

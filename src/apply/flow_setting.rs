@@ -39,12 +39,17 @@ impl Run<'_> {
         }
         let canary = SettingCanary { watch, step, service, instance: instance.as_ref(), setting, reversal: None };
         let reversal = if step.no_return { None } else { canary.read_reversal(value).await? };
+        // Such as a new password, which the carriers get later in this run. To halt between the two would keep the flow broken.
+        if reversal.is_none() && canary.watch.has_pending_carriers() {
+            self.state().flow.may_await_carriers = true;
+            return Ok(None);
+        }
         Ok(Some(SettingCanary { reversal, ..canary }))
     }
 }
 
 impl SettingCanary<'_> {
-    /// The `undo` of the setting, or else the present value of a live one.
+    /// The `undo` of the setting, or else the present value of a live one. An empty list takes nothing back.
     async fn read_reversal(&self, new: &Value) -> Result<Option<SettingReversal>, StepError> {
         let run = self.watch.run;
         let Some(module) = run.platform.services.get(self.service).map(|service| &service.module) else {
@@ -54,6 +59,9 @@ impl SettingCanary<'_> {
         let live = module.live.iter().find(|live| live.setting == *self.setting);
         let Some(setting) = undo.or(live.map(|live| &live.setting)) else { return Ok(None) };
         let mut value = run.get_setting(&self.step.id, self.service, self.instance, setting).await?;
+        if undo.is_some() && value.as_array().is_some_and(Vec::is_empty) {
+            return Ok(None);
+        }
         if let Some(entries) = new.as_object().filter(|_| undo.is_none() && live.is_some_and(|live| live.by_entry)) {
             let before = |name: &String| (name.clone(), value.get(name).cloned().unwrap_or_default());
             value = Value::Object(entries.keys().map(before).collect());

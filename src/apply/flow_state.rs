@@ -9,14 +9,20 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(crate) struct FlowState {
     /// The heartbeats of each host since the run began: a range for each series, the present one last.
     pub(super) sent: BTreeMap<HostName, Vec<SentHeartbeats>>,
+    /// The hosts whose heartbeats are not counted, because their writer or their carriers are stopped on purpose.
+    pub(super) stopped: BTreeSet<HostName>,
     /// The hosts whose heartbeats did not arrive before the first change; `None` until that is checked.
     pub(super) broken_before: Option<BTreeSet<HostName>>,
     /// The hosts whose heartbeats arrived at the last check, each with the last one that is known to have arrived.
     pub(super) working: BTreeMap<HostName, WrittenHeartbeat>,
-    /// The hosts whose heartbeats have arrived at any check.
+    /// The hosts whose heartbeats have arrived at any check, and that still write some.
     pub(super) have_worked: BTreeSet<HostName>,
     /// At the last check only a part of the heartbeats arrived. So no single one can be expected.
     pub(super) is_partial: bool,
+    /// The same before the first change.
+    pub(super) was_partial_before: bool,
+    /// A change since the last check may have stopped the heartbeats until their carriers change, too.
+    pub(super) may_await_carriers: bool,
     /// The services that were changed since the last check.
     pub(super) changed: BTreeSet<ServiceName>,
     /// Whether a setting was put back because heartbeats had stopped.
@@ -50,6 +56,12 @@ impl FlowState {
     pub(super) fn confirm(&mut self, host: &HostName, last: WrittenHeartbeat) {
         self.have_worked.insert(host.clone());
         self.working.insert(host.clone(), last);
+    }
+
+    /// Notes that a host writes no heartbeats. Returns whether gates have waited for them.
+    pub(super) fn forget(&mut self, host: &HostName) -> bool {
+        self.working.remove(host);
+        self.have_worked.remove(host)
     }
 
     /// The first number of a host's present series that is not known to have arrived.

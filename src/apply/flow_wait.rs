@@ -5,6 +5,7 @@ use super::flow_watch::{FlowWatch, LastHeartbeats, named};
 use super::gate::Wait;
 use super::progress_watch::ProgressWatch;
 use super::step_error::{Cause, StepError};
+use super::subject::EventSubject;
 use crate::host::WorkLeft;
 use crate::inventory::{HeartbeatArrivals, HeartbeatRange, WrittenHeartbeat};
 use crate::model::HostName;
@@ -90,6 +91,39 @@ impl FlowWatch<'_> {
         }
     }
 
+    /// The last heartbeat of those hosts that still write some. Gates stop waiting for the others: only a change of the
+    /// writer itself is to blame for a host that writes nothing.
+    pub(super) async fn read_writing(&self, hosts: &[HostName], changed: &EventSubject) -> LastHeartbeats {
+        let is_changed = |host: &HostName| {
+            self.flow.senders.get(host).is_some_and(|one| *changed == EventSubject::Instance(one.writer.id.clone()))
+        };
+        let mut last = self.read_last(hosts).await;
+        last.retain(|host, last| is_changed(host) || !self.flow.is_late(last.age_of(last.time)));
+        let mut silent: Vec<&HostName> = hosts.iter().filter(|host| !last.contains_key(*host)).collect();
+        silent.retain(|host| self.run.state().flow.forget(host));
+        if !silent.is_empty() {
+            self.warn(format!("no new heartbeat can be read on {}; no gate waits for it", named(silent))).await;
+        }
+        last
+    }
+
+    /// Fails unless a demand is met, apart from hosts that are lost during the wait. `when` follows "lines do not arrive".
+    pub(super) async fn insist_on(
+        &self,
+        wait: &Wait<'_>,
+        demand: &HeartbeatDemand,
+        when: &str,
+    ) -> Result<HeartbeatArrivals, StepError> {
+        let WaitEnd { arrivals, unmet } = self.await_demand(wait, demand).await?;
+        let Some(why) = unmet else { return Ok(arrivals) };
+        let lacking: Vec<HostName> = demand.left(&arrivals).into_keys().cloned().collect();
+        if self.read_writing(&lacking, &wait.subject).await.is_empty() {
+            return Ok(arrivals);
+        }
+        let help = format!("if that is intended: --waive {}=REASON", self.flow.service.module.heartbeats_waiver());
+        Err(StepError::new(Cause::Gate, format!("lines do not arrive {when}: {why} ({help})")))
+    }
+
     /// Waits until a demand is met, or the limit passes without progress. An error only if the run ends.
     pub(super) async fn await_demand(&self, wait: &Wait<'_>, demand: &HeartbeatDemand) -> Result<WaitEnd, StepError> {
         let wait = &Wait { ends_when_halting: true, ..wait.clone() };
@@ -106,14 +140,17 @@ impl FlowWatch<'_> {
                 return Ok(WaitEnd { arrivals, unmet: None });
             }
             let says = match failure {
-                Some(why) => format!("their arrival can't be read: {why}"),
-                None => format!("{} missing from {}", left.values().sum::<u64>(), named(left.keys().copied())),
+                Some(why) => format!("the arrival of heartbeats can't be read: {why}"),
+                None => match left.values().copied().fold(0, u64::saturating_add) {
+                    1 => format!("1 heartbeat is missing from {}", named(left.keys().copied())),
+                    total => format!("{total} heartbeats are missing from {}", named(left.keys().copied())),
+                },
             };
             let mut work = WorkLeft::default();
             work.add("heartbeat", left.iter().map(|(host, left)| (host.to_string(), *left)));
             watch.see(work, asked, Instant::now());
             if asked >= watch.deadline() {
-                let unmet = format!("no further heartbeat arrived within {}; {says}", seconds(wait.within));
+                let unmet = format!("{says}, and no progress for {}", seconds(wait.within));
                 return Ok(WaitEnd { arrivals, unmet: Some(unmet) });
             }
             self.run.locks_held().await?;

@@ -3,12 +3,13 @@
 use super::events::EventKind;
 use super::run::Run;
 use super::subject::EventSubject;
-use crate::desired::HeartbeatFlow;
+use crate::desired::{HeartbeatFlow, Instance};
 use crate::host::{Heartbeats, NO_HEARTBEATS, Services, WRITERS_AT_ONCE};
-use crate::inventory::{HeartbeatArrivals, HeartbeatRange, InstanceObservation, WrittenHeartbeat};
+use crate::inventory::{HeartbeatArrivals, HeartbeatRange, HoldKind, InstanceObservation, WrittenHeartbeat};
 use crate::model::{HostName, InstanceId};
+use crate::plan::{Action, Roll, Wave};
 use futures::stream::{self, StreamExt as _};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// How many hosts a message names.
@@ -42,7 +43,40 @@ impl FlowWatch<'_> {
 
     /// The hosts of the flow that take part in the run.
     pub(super) fn hosts(&self) -> Vec<HostName> {
-        self.flow.senders.keys().copied().filter(|host| self.run.observed(host).is_some()).cloned().collect()
+        let state = self.run.state();
+        let takes_part = |host: &&HostName| self.run.observed(host).is_some() && !state.flow.stopped.contains(*host);
+        self.flow.senders.keys().copied().filter(takes_part).cloned().collect()
+    }
+
+    /// The hosts whose writer, or each of whose carriers, is stopped on purpose: by this run, or by a hold that it keeps.
+    pub(super) fn stopped_hosts(&self) -> BTreeSet<HostName> {
+        let (mut stops, mut starts) = (BTreeSet::new(), BTreeSet::new());
+        for step in &self.run.plan.steps {
+            for roll in step.kind.rolls() {
+                if step.wave == Some(Wave::Stop) {
+                    stops.insert(&roll.instance);
+                } else if roll.has(|action| matches!(action, Action::Start { .. })) {
+                    starts.insert(&roll.instance);
+                }
+            }
+        }
+        let is_stopped = |instance: &Instance| {
+            let hold = self.observed(&instance.id).and_then(|seen| seen.held.as_ref());
+            let is_held = hold.is_some_and(|hold| hold.what == HoldKind::Stopped);
+            stops.contains(&instance.id) || (is_held && !starts.contains(&instance.id))
+        };
+        let senders = self.flow.senders.values();
+        let stopped = senders.filter(|one| is_stopped(one.writer) || one.carriers.iter().copied().all(is_stopped));
+        stopped.map(|sender| sender.writer.id.host.clone()).collect()
+    }
+
+    /// Whether a later step changes an instance that carries heartbeats.
+    pub(super) fn has_pending_carriers(&self) -> bool {
+        let is_pending = |roll: &Roll| {
+            let carries = self.run.platform.declared.get(&roll.instance).and_then(Instance::carries).is_some();
+            carries && roll.switches() && !self.run.state().switched.contains_key(&roll.instance)
+        };
+        self.run.plan.steps.iter().flat_map(|step| step.kind.rolls()).any(is_pending)
     }
 
     /// An instance as the plan has found it.

@@ -14,6 +14,7 @@ mod events;
 mod failure_report;
 mod faults;
 mod flow_check;
+mod flow_end;
 mod flow_gate;
 mod flow_report;
 mod flow_roll;

@@ -1,11 +1,16 @@
 //! The steps that may disturb the flow of lines through a platform.
 
-use super::{Action, Plan, Roll, Step, StepKind};
+use super::{Action, Plan, Roll, Step, StepKind, Wave};
 
 impl Plan {
     /// Whether a run of it counts heartbeats. A destruction ends the flow.
     pub fn may_disturb_flow(&self) -> bool {
         self.destroys().is_none() && self.steps.iter().any(Step::may_disturb_flow)
+    }
+
+    /// Whether it stops instances that then stay down, which may end the flow on purpose.
+    pub fn has_stops(&self) -> bool {
+        self.steps.iter().any(|step| step.wave == Some(Wave::Stop))
     }
 }
 

@@ -166,6 +166,68 @@ fn a_host_that_is_lost_during_the_run_fails_no_canary() {
 }
 
 #[test]
+fn a_host_that_is_lost_at_any_time_fails_no_gate() {
+    paused(async {
+        let (before, platform) = (flowing().await, changed("store"));
+        for second in 1..20 {
+            let cluster = before.fork();
+            let lose = async {
+                tokio::time::sleep(Duration::from_secs(second)).await;
+                cluster.kill(&id("writer", "app3"));
+                cluster.kill(&id("sender", "app3"));
+            };
+            let (run, ()) = tokio::join!(applied(&cluster, &platform), lose);
+            run.assert_done();
+        }
+    });
+}
+
+#[test]
+fn a_later_instance_that_stops_the_lines_fails_the_end_of_the_run() {
+    paused(async {
+        let (before, platform) = (flowing().await, changed("queue"));
+        let later = platform.declared[&id("queue", "node3")].content_generation;
+        for part in [FlowPart::All, FlowPart::Large] {
+            let cluster = before.fork();
+            cluster.set_faults(blocked(FlowCause::Generation(later), part));
+            let run = applied(&cluster, &platform).await;
+            assert!(run.failure().why.starts_with("lines do not arrive at the end of the run"), "{:?}", run.failure());
+            assert!(run.failure().then.contains("nothing was rolled back") && run.heartbeats().count.missing > Some(0));
+        }
+    });
+}
+
+/// A new password is such a setting: the service has it first, and its clients follow.
+#[test]
+fn a_setting_without_a_way_back_is_judged_when_the_carriers_have_followed() {
+    paused(async {
+        let (before, platform) = (flowing().await, changed("forwarder"));
+        let old = edited(&[]).declared[&id("forwarder", "node3")].content_generation;
+        for follows in [true, false] {
+            let cluster = before.fork();
+            cluster.set_setting(&queue(), &name("format"), "outdated".into());
+            cluster.set_faults(blocked(FlowCause::Setting("new".into()), FlowPart::All));
+            let follow = async {
+                while cluster.setting(&queue(), &name("format")) != "new" {
+                    tokio::time::sleep(Duration::from_millis(100)).await;
+                }
+                if follows {
+                    cluster.set_faults(blocked(FlowCause::Generation(old), FlowPart::All));
+                }
+            };
+            let (run, ()) = tokio::join!(applied(&cluster, &platform), follow);
+            assert_eq!(run.disturbed(), [id("forwarder", "node2"), id("forwarder", "node3")].into());
+            if follows {
+                run.assert_done();
+                assert_eq!(run.heartbeats().count.missing, Some(0));
+            } else {
+                assert!(run.failure().why.contains("at the end of the run"), "{:?}", run.failure());
+            }
+        }
+    });
+}
+
+#[test]
 fn the_first_start_waits_for_the_first_heartbeats() {
     paused(async {
         let cluster = SimCluster::new(&edited(&[]), Behaviour::default(), 1);
@@ -215,11 +277,17 @@ fn a_waiver_lets_a_change_interrupt_the_lines_and_they_are_still_counted() {
 }
 
 #[test]
-fn a_platform_whose_lines_have_no_way_to_the_store_has_no_flow() {
+fn a_platform_without_senders_or_without_a_way_to_the_store_has_no_flow() {
     paused(async {
-        let platform = edited(&[("forwarder on=", "/- forwarder on=")]);
-        let run = applied(&SimCluster::new(&platform, Behaviour::default(), 1), &platform).await;
-        run.assert_done();
-        assert!(!serde_json::to_string(&run.events).expect("JSON").contains("heartbeats"));
+        let without_senders = [("sender on=", "/- sender on="), ("writer on=", "/- writer on=")];
+        for edits in [&[("forwarder on=", "/- forwarder on=")][..], &without_senders] {
+            let platform = edited(edits);
+            let cluster = SimCluster::new(&platform, Behaviour::default(), 1);
+            let change = edited(&[edits, &[("/* queue */", r#"word "b";"#)]].concat());
+            for run in [applied(&cluster, &platform).await, applied(&cluster, &change).await] {
+                run.assert_done();
+                assert!(!serde_json::to_string(&run.events).expect("JSON").contains("heartbeat"));
+            }
+        }
     });
 }

@@ -130,6 +130,28 @@ fn restarts_and_rollbacks_report_their_heartbeats() {
     });
 }
 
+#[test]
+fn a_sender_that_is_stopped_on_purpose_is_not_counted_until_it_starts() {
+    paused(async {
+        let (cluster, platform) = (flowing().await, changed("queue"));
+        let of_sender = |request| {
+            let only = vec![Target::parse("sender@app2", &platform).expect("a target")];
+            PlanOptions { request: Some(request), only, ..PlanOptions::default() }
+        };
+        let stop = applied_with(&cluster, &edited(&[]), &of_sender(Request::Stop), &How::default()).await;
+        let change = applied(&cluster, &platform).await;
+        for run in [stop, change] {
+            run.assert_done();
+            assert_eq!((run.heartbeats().count.missing, run.warned().as_str()), (Some(0), ""));
+            assert_eq!(run.heartbeats().notes, ["not counted: app2, stopped on purpose"]);
+        }
+        let start = applied_with(&cluster, &platform, &of_sender(Request::Start), &How::default()).await;
+        start.assert_done();
+        assert_eq!(start.heartbeats().count.missing, Some(0));
+        assert_eq!(start.heartbeats().notes, ["before the run none arrived from app2"]);
+    });
+}
+
 async fn maintained(cluster: &SimCluster) -> apply::ApplyOutcome {
     let mut platform = edited(&[]);
     platform.hosts.values_mut().for_each(|host| host.transport = TransportKind::Ssh);

@@ -40,6 +40,7 @@ mod flow_sources;
 mod flow_support;
 mod flow_upgrade;
 mod groups;
+mod heartbeats;
 mod held;
 mod hostile;
 mod import;

@@ -17,7 +17,7 @@ pub(super) struct FlowGate {
     subject: EventSubject,
     hosts: Vec<HostName>,
     within: Duration,
-    /// A canary is tested with bursts, and never waits for hosts that are new.
+    /// A canary is tested with bursts, and waits for no new host but its own.
     is_canary: bool,
     /// A lost run has made the change, so what is broken now may be its effect.
     is_of_lost_run: bool,
@@ -90,7 +90,7 @@ impl FlowWatch<'_> {
             HeartbeatOrigin::Host => carriers.iter().map(|(one, _)| one.id.host.clone()).collect(),
             HeartbeatOrigin::All => self.hosts(),
         };
-        let within = first.module.healthy.as_ref()?.within;
+        let within = first.module.healthy.as_ref()?.within.max(self.flow.late);
         Some(FlowGate { subject, hosts, within, is_canary: false, is_of_lost_run: false })
     }
 
@@ -122,7 +122,12 @@ impl FlowWatch<'_> {
         };
         let suspects_change = gate.is_of_lost_run && (is_partial || is_stopped);
         let works = |host: &HostName| self.run.state().flow.working.contains_key(host);
-        let starts = |host: &HostName| !gate.is_canary && !is_stopped && !is_partial && self.is_new(host);
+        let is_own = |host: &HostName| {
+            let mut carriers = self.flow.senders.get(host).into_iter().flat_map(|sender| &sender.carriers);
+            carriers.any(|one| gate.subject == EventSubject::Instance(one.id.clone()))
+        };
+        let starts =
+            |host: &HostName| (!gate.is_canary || is_own(host)) && !is_stopped && !is_partial && self.is_new(host);
         let is_awaited = |host: &&HostName| works(host) || ((suspects_change || starts(host)) && self.has_way(host));
         let hosts: Vec<HostName> = gate.hosts.iter().filter(is_awaited).cloned().collect();
         let last = self.read_writing(&hosts, &gate.subject).await;

@@ -147,7 +147,6 @@ impl CaseProbes<'_> {
     pub(super) async fn heartbeats(&self, expected: &ExpectedText) -> Unmet {
         let lines = heartbeats::readings(self.platform, self.prober, self.instance).await;
         let requests = self.record()?.requests;
-        let lines = lines.unwrap_or_else(|why| vec![format!("unread: {why}")]);
         compare("the heartbeats", &[lines, requests].concat().join("\n"), None, expected)
     }
 

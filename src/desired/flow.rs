@@ -41,17 +41,21 @@ struct Carrier<'a> {
     from: HeartbeatOrigin,
     via: Option<String>,
     store: Option<String>,
+    /// The milliseconds until the store shows a heartbeat.
+    shown_after: Option<u64>,
 }
 
 impl<'a> Carrier<'a> {
     fn of(instance: &'a Instance) -> Option<Self> {
         let (from, carried) = (instance.carries()?, instance.module.healthy.as_ref()?.heartbeats.as_ref()?);
         let name = |expr: &Expr| Some(instance.context.eval(&expr.0).ok()?.as_str()?.to_owned());
+        let millis = |expr: &Expr| instance.context.eval(&expr.0).ok()?.as_u64();
         Some(Self {
             instance,
             from,
             via: carried.via.as_ref().and_then(name),
             store: carried.store.as_ref().and_then(name),
+            shown_after: carried.shown_after.as_ref().and_then(millis),
         })
     }
 }
@@ -82,6 +86,8 @@ impl Platform {
             _ => None,
         };
         let (every, late, within) = (duration(&section.every)?, duration(&section.late)?, duration(&section.within)?);
+        let shown_after = Duration::from_millis(carriers.iter().filter_map(|one| one.shown_after).max().unwrap_or(0));
+        let (late, within) = (late.saturating_add(shown_after), within.saturating_add(shown_after));
         Some(HeartbeatFlow { service, senders, forwarders, stores, every, late, within })
     }
 }

@@ -271,6 +271,8 @@ node! {
         via: Option<Expr> = prop("via", expr(&[])).optional("none"),
         /// The name of the place in the store that it writes them to, or `none`.
         store: Option<Expr> = prop("store", expr(&[])).optional("none"),
+        /// The milliseconds until the store shows what was written there. They are added to `late` and `within`.
+        shown_after: Option<Expr> = prop("shown-after", expr(&[])).optional("at once"),
     }
 }
 

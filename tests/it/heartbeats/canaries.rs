@@ -241,6 +241,18 @@ fn the_first_start_waits_for_the_first_heartbeats() {
 }
 
 #[test]
+fn a_sender_that_gets_its_first_heartbeats_waits_for_them_also_as_a_canary() {
+    paused(async {
+        let before = edited(&[("writer on=", "/- writer on=")]);
+        let (cluster, platform) = (SimCluster::new(&before, Behaviour::default(), 1), changed("sender"));
+        applied(&cluster, &before).await.assert_done();
+        cluster.set_faults(blocked(FlowCause::Always, FlowPart::All));
+        let run = applied(&cluster, &platform).await;
+        assert_eq!(run.outcome.as_ref().expect("an end").rolled_back, [id("sender", "app1")], "{}", run.report());
+    });
+}
+
+#[test]
 fn the_canary_of_a_lost_run_does_not_pass_for_an_older_fault() {
     paused(async {
         let (before, platform) = (flowing().await, changed("queue"));

@@ -243,7 +243,10 @@ impl Facts<'_> {
             return observed.current.filter(is_usable).filter(|_| !observed.on_trial || self.is_up());
         }
         let previous = observed.previous.as_ref().filter(|previous| is_usable(&previous.generation))?;
-        let version = self.previous_version()?;
+        let Some(version) = self.previous_version() else {
+            // A module without software of its own has no version that could stand in the way.
+            return self.declared.module.artifact.is_none().then_some(previous.generation);
+        };
         (!is_one_way(self.declared, &version, &self.declared.version)).then_some(previous.generation)
     }
 }

@@ -66,8 +66,8 @@ impl FlowWatch<'_> {
         if !may_be_canary || !self.is_canary(step, roll) {
             return self.gate_of(roll);
         }
-        let was_switched = self.observed(&roll.instance).is_some_and(|seen| seen.on_trial) && !roll.switches();
-        let is_of_lost_run = was_switched && roll.rollback.is_some() && self.were_others_healthy(&roll.service);
+        let was_switched = self.observed(&roll.instance).is_some_and(|seen| seen.on_trial && seen.previous.is_some());
+        let is_of_lost_run = was_switched && !roll.switches() && self.were_others_healthy(&roll.service);
         Some(FlowGate { is_of_lost_run, ..self.gate_of_canary(EventSubject::Instance(roll.instance.clone())) })
     }
 

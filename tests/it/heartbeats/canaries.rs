@@ -1,15 +1,17 @@
 //! A change under which lines stop arriving goes back, and no other change does.
 
-use super::flow::{applied, applied_with, blocked, blocked_by, changed, edited, flowing, host, id, name};
+use super::flow::{applied, applied_with, blocked, blocked_by, changed, edited, flowing, host, id, name, queue};
 use crate::platform::drive::{How, paused, settle};
-use es_cluster::model::ServiceName;
+use es_cluster::desired::Platform;
 use es_cluster::plan::{ActionKind, PlanOptions};
 use es_cluster::sim::{Behaviour, Crash, Effect, FaultTime, Faults, FlowCause, FlowPart, SimCluster};
 use serde_json::Value;
 use std::time::Duration;
+use tokio::time::timeout;
 
-fn queue() -> ServiceName {
-    ServiceName::new("queue").expect("a name")
+/// The platform with a change that restarts one role, and gives its instance on one host a generation of its own.
+fn changed_apart(role: &str, on: &str) -> Platform {
+    edited(&[(&format!("/* {role} */"), &format!(r#"word "b"; on "{on}" {{ word "c"; }};"#))])
 }
 
 #[test]
@@ -62,9 +64,8 @@ fn a_backlog_that_shrinks_is_waited_for_beyond_the_limit() {
 #[test]
 fn a_later_sender_that_stops_its_own_lines_fails_its_gate() {
     paused(async {
-        let (cluster, platform) = (flowing().await, changed("sender"));
+        let (cluster, platform) = (flowing().await, changed_apart("sender", "app2"));
         let second = platform.declared[&id("sender", "app2")].content_generation;
-        assert_ne!(second, platform.declared[&id("sender", "app1")].content_generation);
         cluster.set_faults(blocked(FlowCause::Generation(second), FlowPart::Host(host("app2"))));
         let run = applied(&cluster, &platform).await;
         assert_eq!(run.failure().action, Some(ActionKind::AwaitHealthy));
@@ -76,7 +77,6 @@ fn a_later_sender_that_stops_its_own_lines_fails_its_gate() {
 fn a_live_setting_that_stops_large_messages_is_put_back() {
     paused(async {
         let cluster = flowing().await;
-        cluster.set_setting(&queue(), &name("limit"), "large".into());
         cluster.set_faults(blocked(FlowCause::Setting("small".into()), FlowPart::Large));
         let run = applied(&cluster, &edited(&[("/* queue */", r#"limit "small";"#)])).await;
         assert!(run.failure().then.contains("the setting limit of queue was put back"), "{:?}", run.failure());
@@ -185,7 +185,7 @@ fn a_host_that_is_lost_at_any_time_fails_no_gate() {
 #[test]
 fn a_later_instance_that_stops_the_lines_fails_the_end_of_the_run() {
     paused(async {
-        let (before, platform) = (flowing().await, changed("queue"));
+        let (before, platform) = (flowing().await, changed_apart("queue", "node3"));
         let later = platform.declared[&id("queue", "node3")].content_generation;
         for part in [FlowPart::All, FlowPart::Large] {
             let cluster = before.fork();
@@ -202,20 +202,19 @@ fn a_later_instance_that_stops_the_lines_fails_the_end_of_the_run() {
 fn a_setting_without_a_way_back_is_judged_when_the_carriers_have_followed() {
     paused(async {
         let (before, platform) = (flowing().await, changed("forwarder"));
-        let old = edited(&[]).declared[&id("forwarder", "node3")].content_generation;
         for follows in [true, false] {
             let cluster = before.fork();
             cluster.set_setting(&queue(), &name("format"), "outdated".into());
             cluster.set_faults(blocked(FlowCause::Setting("new".into()), FlowPart::All));
             let follow = async {
-                while cluster.setting(&queue(), &name("format")) != "new" {
+                while cluster.ready().contains(&id("forwarder", "node3")) {
                     tokio::time::sleep(Duration::from_millis(100)).await;
                 }
                 if follows {
-                    cluster.set_faults(blocked(FlowCause::Generation(old), FlowPart::All));
+                    cluster.set_setting(&queue(), &name("format"), "known to all".into());
                 }
             };
-            let (run, ()) = tokio::join!(applied(&cluster, &platform), follow);
+            let (run, _) = tokio::join!(applied(&cluster, &platform), timeout(Duration::from_mins(10), follow));
             assert_eq!(run.disturbed(), [id("forwarder", "node2"), id("forwarder", "node3")].into());
             if follows {
                 run.assert_done();

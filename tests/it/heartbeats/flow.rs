@@ -5,7 +5,7 @@ use crate::platform::drive::{Applied, How, apply_plan, observe, settle};
 use crate::scenarios::platform_of;
 use es_cluster::apply::{EventKind, HeartbeatReport};
 use es_cluster::desired::Platform;
-use es_cluster::model::{HostName, InstanceId, Name, RoleId};
+use es_cluster::model::{HostName, InstanceId, Name, RoleId, ServiceName};
 use es_cluster::plan::{PlanInput, PlanOptions, plan};
 use es_cluster::probe::heartbeat_states;
 use es_cluster::render::{self, Status};
@@ -87,6 +87,10 @@ pub(super) fn id(role: &str, on: &str) -> InstanceId {
     InstanceId::new(RoleId::new(role).expect("a name"), host(on))
 }
 
+pub(super) fn queue() -> ServiceName {
+    ServiceName::new("queue").expect("a name")
+}
+
 pub(super) fn name(text: &str) -> Name {
     Name::new(text).expect("a name")
 }
@@ -105,6 +109,7 @@ pub(super) fn blocked(cause: FlowCause, part: FlowPart) -> Faults {
 pub(super) async fn flowing() -> SimCluster {
     let cluster = SimCluster::new(&edited(&[]), Behaviour::default(), 1);
     applied(&cluster, &edited(&[])).await.assert_done();
+    cluster.set_setting(&queue(), &name("limit"), "large".into());
     settle(&cluster).await;
     cluster
 }

@@ -164,7 +164,8 @@ async fn maintained(cluster: &SimCluster) -> apply::ApplyOutcome {
         boot_within: Duration::from_mins(1),
         canary_only: false,
     };
-    let (inventory, options) = (observe(cluster, &platform).await, PlanOptions::default());
+    let only = ["app1", "app2"].map(|name| Target::Host(host(name))).into();
+    let (inventory, options) = (observe(cluster, &platform).await, PlanOptions { only, ..PlanOptions::default() });
     let plan = plan_maintenance(&PlanInput { platform: &platform, inventory: &inventory, options: &options }, &request);
     let (events, _unread) = mpsc::channel(1 << 14);
     apply::maintain(&plan, &platform, &inventory, cluster, How::default().options(9), events, Cancel::new()).await
@@ -175,7 +176,8 @@ fn a_maintenance_reports_its_heartbeats_and_stops_at_a_host_that_loses_them() {
     paused(async {
         let cluster = flowing().await;
         let outcome = maintained(&cluster.fork()).await;
-        assert_eq!((outcome.end, outcome.heartbeats.expect("a report").count.missing), (RunEnd::Done, Some(0)));
+        assert_eq!(outcome.end, RunEnd::Done);
+        assert_eq!(outcome.heartbeats.expect("a report").count.missing, Some(0));
 
         let cluster = cluster.fork();
         cluster.set_faults(blocked(FlowCause::Setting("patched".into()), FlowPart::Host(host("app1"))));

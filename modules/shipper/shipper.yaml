@@ -108,19 +108,26 @@ processors:
   transform/id:
     error_mode: silent
     log_statements:
+    - context: resource
+      statements:
+      - {{ 'set(resource.attributes["host.name"], ' ~ as_literal(host.name) ~ ') where resource.attributes["host.name"] == nil' }}
     - context: log
+      statements:
+      - set(log.attributes["uid"], UUID()) where log.attributes["log.file.record_offset"] == nil and log.attributes["uid"] == nil
+    {#- The lines of a batch share the cache, so their file is named once. #}
+    - context: log
+      shared_cache: true
       conditions: {{ ['log.attributes["uid"] == nil'] }}
       statements:
-      - {{ 'set(resource.attributes["host.name"], ' ~ as_literal(host.name) ~ ')' }}
-      - set(log.attributes["uid"], UUID()) where log.attributes["log.file.record_offset"] == nil
-    - context: log
-      conditions: {{ ['log.attributes["uid"] == nil'] }}
-      statements:
-      - set(log.cache["file"], log.attributes["log.file.path"])
-      - replace_pattern(log.cache["file"], "[-._]\\d[-._T\\d]*$", "")
-      - replace_pattern(log.cache["file"], "[-._]20\\d\\d[-._T\\d]*(\\.\\w+)$", "$$1")
-      - set(log.cache["place"], Concat([resource.attributes["host.name"], log.cache["file"], log.attributes["log.file.record_offset"]], " "))
-      - set(log.attributes["uid"], Substring(SHA256(Concat([log.cache["place"], log.body], " ")), 0, 32))
+      - set(log.cache["file"], log.attributes["log.file.path"]) where log.cache["path"] != log.attributes["log.file.path"]
+      - replace_pattern(log.cache["file"], "[-._]\\d[-._T\\d]*$", "") where log.cache["path"] != log.attributes["log.file.path"]
+      - replace_pattern(log.cache["file"], "[-._]20\\d\\d[-._T\\d]*(\\.\\w+)$", "$$1") where log.cache["path"] != log.attributes["log.file.path"]
+      - >-
+        set(log.cache["file"], XXH3(Concat([resource.attributes["host.name"], log.cache["file"]], " ")))
+        where log.cache["path"] != log.attributes["log.file.path"]
+      - set(log.cache["path"], log.attributes["log.file.path"]) where log.cache["path"] != log.attributes["log.file.path"]
+      {#- The index looks up and merges ids that are in order faster than random ones. #}
+      - set(log.attributes["uid"], Concat([log.cache["file"], log.attributes["log.file.record_offset"], XXH3(log.body.string)], "-"))
       - delete_key(log.attributes, "log.file.record_offset")
 service:
   extensions: {{ ['file_storage'] + index_extensions }}

@@ -8,6 +8,8 @@ receivers:
       topics: {{ [topic] }}
     group_id: {{ consumer_group }}
     initial_offset: earliest
+    # Every rebalance makes it read the committed offsets, which `set-aside` changes. By default it would keep its positions.
+    group_rebalance_strategies: [roundrobin]
     # An offset is committed when the index has all lines before it. Only a message that is no OTLP is left out.
     message_marking:
       after: true

@@ -1,7 +1,8 @@
 //! Copies messages that a group does not get past to another topic, and lets the group go on after them.
 //!
 //! A coordinator takes offsets from outside only for a group without members. So the members are removed first, as Kafka's
-//! `removeMembersFromConsumerGroup` does. They join again after their next heartbeat, and read the committed offsets.
+//! `removeMembersFromConsumerGroup` does. They join again, and read the committed offsets. That needs an eager strategy
+//! of assignment: with a cooperative one a member can keep its partitions, and its positions in them.
 
 use super::batch::{MessageBatch, accepted, code_of_one_partition, one_partition};
 use super::configs::text;

@@ -39,7 +39,9 @@ fn the_lock_file_matches_the_built_stand_ins() {
     let (lock, found) = Lock::parse(&text, Sources::default().add("cluster.lock", text.clone()));
     let lock = lock.unwrap_or_else(|| panic!("{found:?}"));
     let mut compared = 0;
-    for locked in lock.artifacts.values().filter(|locked| locked.source.starts_with("file ")) {
+    // `./converge` locks the Collector anew.
+    let stand_ins = lock.artifacts.iter().filter(|(key, _)| key.module.as_str() != "otelcol").map(|(_, locked)| locked);
+    for locked in stand_ins.filter(|locked| locked.source.starts_with("file ")) {
         for file in &locked.files {
             let bytes = fs::read(built.path().join(&file.name)).expect("what is locked from a folder is built here");
             assert_eq!(Digest::of(&bytes), file.sha256, "{}: lock it anew with `esplan lock`", file.name);

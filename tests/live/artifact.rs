@@ -1,6 +1,7 @@
 //! Software from the real registries, fetched twice into an empty cache: the bytes are the same, and it runs.
 
 use crate::lab::{Tier, tier};
+use crate::platform::demo_without_flow;
 use crate::shared;
 use es_cluster::artifact::{Cache, Clients, Downloads, LockRequest, Mirror, ensure_bundle, lock};
 use es_cluster::cli::files::DiskFiles;
@@ -53,11 +54,11 @@ fn software_from_the_registries_is_the_same_everywhere_and_runs() {
     let vendor = [folder.path().join("install")];
     let text = if tier() == Tier::Accept {
         shared::copy_stand_ins(&vendor[0]);
-        include_str!("../../cluster.kdl")
+        demo_without_flow()
     } else {
-        SMALL
+        SMALL.to_owned()
     };
-    let loaded = loaded(folder.path(), text);
+    let loaded = loaded(folder.path(), &text);
     let caches = ["first", "second"].map(|name| Cache::open(folder.path().join(name)).expect("a cache"));
     let first = locked(&caches[0], &loaded, &vendor, None);
     let second = locked(&caches[1], &loaded, &vendor, Some(&first));

@@ -11,10 +11,15 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 use std::time::Duration;
 
-/// The repository's own platform, with the addresses of a lab.
-pub fn demo() -> String {
-    let text = include_str!("../../cluster.kdl");
-    text.replace("127.0.77.", "{network}.").replace("cluster \"demo\"", "cluster \"{cluster}\"")
+/// The repository's own platform without the flow of lines, whose Collector takes minutes to build. The flow has its own tests.
+pub fn demo_without_flow() -> String {
+    let is_of_flow = |line: &&str| ["shipper ", "indexer "].iter().any(|role| line.trim_start().starts_with(role));
+    include_str!("../../cluster.kdl").split_inclusive('\n').filter(|line| !is_of_flow(line)).collect()
+}
+
+/// The same with the addresses of a lab.
+fn demo() -> String {
+    demo_without_flow().replace("127.0.77.", "{network}.").replace("cluster \"demo\"", "cluster \"{cluster}\"")
 }
 
 /// Path → (size, mtime, ctime) of everything below the prefixes.

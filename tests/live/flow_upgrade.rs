@@ -1,14 +1,16 @@
 //! A secured flow of lines through one edit that upgrades Kafka and OpenSearch, while `esapply` is killed three times.
 
-use crate::flow_support::{Ask, LineCount, LineWriter, await_lines, documents, provide_collector};
-use crate::lab::{Lab, alive, signal, until};
+use crate::flow_support::{Ask, LineCount, LineWriter, await_lines, collector_pid, documents, provide_collector};
+use crate::ingest_build::provide_ingest_build;
+use crate::lab::{Lab, alive, record, signal, until};
 use crate::secured::ca;
 use crate::secured_search::{OPS, SearchClient, put, write_files};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::fs;
+use std::io::{BufRead as _, BufReader};
 use std::ops::RangeInclusive;
-use std::process::Command;
+use std::process::Stdio;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 const HOSTS: [&str; 3] = ["node1", "node2", "node3"];
@@ -20,7 +22,7 @@ cluster "{cluster}" { user "es_cluster"; supervisor "supervisord"; }
 versions {
     supervisord "4.3.0"; jdk "17.0.9"
     kafka "3.9.2"
-    opensearch "2.19.1" { plugin "opensearch-security" "2.19.1.0"; }
+    opensearch "2.19.3" { plugin "opensearch-security" "2.19.3.0"; }
 }
 rollout { canary 1 soak="1s"; batch 1; on-failure "rollback"; }
 hosts { "node[1-3]" address="{network}.[1-3]" transport="local"; }
@@ -49,41 +51,14 @@ roles {
 }
 "#;
 
-/// The role and the action at whose beginning each run is killed: a broker is down, a broker starts, a search node is down.
-const KILLS: [(&str, &str); 3] = [("kafka", "switch"), ("kafka", "await ready"), ("opensearch", "switch")];
-
-/// Only for `esplan lock`, which fetches both builds.
-const BUILDS: &str = r#"
-cluster "{cluster}" { supervisor "systemd"; }
-versions { jdk "17.0.9"; opensearch "2.19.1"; }
-hosts { "node[1-2]" address="{network}.[1-2]" transport="local"; }
-roles { opensearch "old" on="node1"; opensearch "new" on="node2" service="new" { version "2.19.4"; } }
-"#;
-
-/// The registries have 2.19.4 only without ingest pipelines. It gets that module, and the one that it extends, from 2.19.1.
-const ASSEMBLE: &str = r#"
-top=opensearch-2.19.4
-mkdir $top
-tar -xf "$2" -C $top
-for module in ingest-common lang-painless; do
-    tar -xf "$1" -C $top modules/$module
-    sed -i 's/^opensearch.version=.*/opensearch.version=2.19.4/' $top/modules/$module/plugin-descriptor.properties
-done
-tar -c $top | gzip -1 >install/opensearch-min-2.19.4-linux-x64.tar.gz
-rm -r $top cluster.lock
-"#;
-
 fn secured_lab() -> Lab {
-    let lab = Lab::new("flow-upgrade", BUILDS);
-    lab.esplan(&["lock"]).expect(0);
-    let builds = ["opensearch-2.19.1", "opensearch-2.19.4"].map(|name| lab.bundle(name));
-    let assembled =
-        Command::new("sh").args(["-euc", ASSEMBLE, "sh"]).args(builds).current_dir(&lab.controller).status();
-    assert!(assembled.expect("a shell").success());
+    let lab = Lab::new("flow-upgrade", CLUSTER);
+    for version in ["2.19.3", "2.19.4"] {
+        provide_ingest_build(&lab, version);
+    }
     provide_collector(&lab);
     write_files(&lab, &[("first", &ca("first"))]);
-    put(&lab, "broker.password", "of the brokers");
-    lab.write(CLUSTER);
+    put(&lab, "broker.password", "first of kafka");
     lab
 }
 
@@ -91,16 +66,16 @@ fn secured_lab() -> Lab {
 fn kill_at(lab: &Lab, role: &str, action: &str) {
     let mut apply = lab.command("esapply", &["--yes"]).spawn().expect("esapply");
     let ending = format!("-{}.jsonl", apply.id());
-    let is_the_moment = |record: &Value| {
-        let of_role = record["subject"].as_str().is_some_and(|subject| subject.starts_with(&format!("{role}@")));
-        of_role && record["record"] == "begin" && record["action"] == action
+    let is_the_moment = |entry: &Value| {
+        let of_role = entry["subject"].as_str().is_some_and(|subject| subject.starts_with(&format!("{role}@")));
+        of_role && entry["record"] == "begin" && entry["action"] == action
     };
     until(&format!("{action} of {role}"), PATIENCE, || {
         assert!(alive(apply.id()), "esapply ended before {action} of {role}");
         let journals = HOSTS.iter().flat_map(|host| fs::read_dir(lab.prefix(host).join("log/history"))).flatten();
         let own = journals.flatten().filter(|journal| journal.file_name().to_string_lossy().ends_with(&ending));
         let text: String = own.flat_map(|journal| fs::read_to_string(journal.path())).collect();
-        text.lines().flat_map(serde_json::from_str::<Value>).any(|record| is_the_moment(&record))
+        text.lines().flat_map(serde_json::from_str::<Value>).any(|entry| is_the_moment(&entry))
     });
     signal(apply.id(), "KILL");
     apply.wait().expect("gone");
@@ -111,55 +86,101 @@ fn millis(time: SystemTime) -> i64 {
     i64::try_from(time.duration_since(UNIX_EPOCH).expect("after 1970").as_millis()).expect("a time")
 }
 
-/// A heartbeat that a host has written.
-struct CountedBeat {
-    written: i64,
-    /// Milliseconds until it was in the index; `None` if it is not there.
-    delay: Option<i64>,
+/// Kills the Collector of an instance, and waits until its supervisor has started another one.
+fn crash(lab: &Lab, role: &str, host: &str) {
+    let before = lab.pid(role, host);
+    signal(collector_pid(lab, role, host), "KILL");
+    let path = lab.prefix(host).join(format!("run/{role}.proc"));
+    until(&format!("a new {role}"), PATIENCE, || record(&path, "pid").is_some_and(|pid| pid != before && alive(pid)));
 }
 
-/// Each line of the hosts' files of heartbeats, compared with the index.
-fn counted_beats(lab: &Lab, ask: Ask<'_>) -> Option<Vec<CountedBeat>> {
-    let number = |value: &Value| value.as_i64().or_else(|| value.as_str()?.parse().ok()).expect("a number");
-    let key = |beat: &Value| (beat["series"].to_string(), number(&beat["number"]));
-    let mut arrivals = BTreeMap::new();
-    for document in documents(ask, &json!({"term": {"source": "heartbeat"}}))? {
-        let arrived = humantime::parse_rfc3339(document["arrived"].as_str().expect("a text")).expect("a time");
-        let earlier = arrivals.insert(key(&document["heartbeat"]), millis(arrived));
-        assert_eq!(earlier, None, "it is there twice: {document}");
+/// A run that has come to its end. Times are milliseconds since 1970.
+struct FinishedRun {
+    /// What it reports of its heartbeats.
+    report: Value,
+    whole: RangeInclusive<i64>,
+    /// From the beginning of its first step to the end of its last one.
+    steps: RangeInclusive<i64>,
+}
+
+fn apply_to_the_end(lab: &Lab) -> FinishedRun {
+    let mut command = lab.command("esapply", &["--yes", "--format", "json"]);
+    let mut apply = command.stdout(Stdio::piped()).spawn().expect("esapply");
+    // An event has the time since the run began, and is read a little later.
+    let (mut began, mut events) = (i64::MAX, Vec::new());
+    for line in BufReader::new(apply.stdout.take().expect("a pipe")).lines() {
+        let event: Value = serde_json::from_str(&line.expect("a line")).expect("JSON");
+        began = began.min(millis(SystemTime::now()) - event["at"].as_i64().expect("a time"));
+        if ["step-ended", "warned", "failed", "ended"].iter().any(|kind| event["event"] == *kind) {
+            println!("{event}");
+        }
+        events.push(event);
     }
-    let files = HOSTS.map(|host| fs::read_to_string(lab.prefix(host).join("data/pulse/heartbeats.log")).expect(host));
-    let beats = files.iter().flat_map(|text| text.lines()).flat_map(serde_json::from_str::<Value>);
-    let counted = beats.map(|beat| {
-        let written = number(&beat["written"]);
-        CountedBeat { written, delay: arrivals.get(&key(&beat)).map(|arrived| arrived - written) }
+    assert!(apply.wait().expect("it ends").success());
+    let times_of = |kind: &'static str| {
+        let of_kind = events.iter().filter(move |event| event["event"] == kind);
+        of_kind.filter_map(move |event| Some(began + event["at"].as_i64()?))
+    };
+    FinishedRun {
+        report: events.last().expect("an event")["outcome"]["heartbeats"].clone(),
+        whole: began..=times_of("ended").max().expect("an end"),
+        steps: times_of("step-began").min().expect("a step")..=times_of("step-ended").max().expect("a step"),
+    }
+}
+
+/// The series of a heartbeat, and its number.
+fn identity(beat: &Value) -> (String, i64) {
+    (beat["series"].as_str().expect("a series").to_owned(), number(&beat["number"]))
+}
+
+fn number(value: &Value) -> i64 {
+    value.as_i64().or_else(|| value.as_str()?.parse().ok()).expect("a number")
+}
+
+/// A heartbeat in the index, in milliseconds.
+struct IndexedBeat {
+    written: i64,
+    delay: i64,
+}
+
+/// Waits until the index has every heartbeat that the hosts have written so far, and none twice.
+fn await_heartbeats(lab: &Lab, ask: Ask<'_>) -> Vec<IndexedBeat> {
+    let last_of_hosts = HOSTS.map(|host| {
+        let text = fs::read_to_string(lab.prefix(host).join("data/pulse/heartbeats.log")).expect(host);
+        identity(&text.lines().rev().flat_map(serde_json::from_str::<Value>).next().expect("a heartbeat"))
     });
-    Some(counted.collect())
+    let mut beats = BTreeMap::new();
+    until("all heartbeats", Duration::from_mins(3), || {
+        beats.clear();
+        for document in documents(ask, &json!({"term": {"source": "heartbeat"}})).unwrap_or_default() {
+            let arrived = humantime::parse_rfc3339(document["arrived"].as_str().expect("a text")).expect("a time");
+            let written = number(&document["heartbeat"]["written"]);
+            let beat = IndexedBeat { written, delay: millis(arrived) - written };
+            assert!(beats.insert(identity(&document["heartbeat"]), beat).is_none(), "it is there twice: {document}");
+        }
+        let has_all =
+            |(series, last): &(String, i64)| (1..=*last).all(|one| beats.contains_key(&(series.clone(), one)));
+        last_of_hosts.iter().all(has_all)
+    });
+    beats.into_values().collect()
 }
 
 /// The number of the heartbeats of some time, and their longest delay.
-fn count_and_delay(beats: &[CountedBeat], time: &RangeInclusive<i64>) -> (i64, i64) {
-    let delays: Vec<i64> =
-        beats.iter().filter(|beat| time.contains(&beat.written)).filter_map(|beat| beat.delay).collect();
+fn count_and_delay(beats: &[IndexedBeat], time: &RangeInclusive<i64>) -> (i64, i64) {
+    let delays: Vec<i64> = beats.iter().filter(|beat| time.contains(&beat.written)).map(|beat| beat.delay).collect();
     (i64::try_from(delays.len()).expect("a count"), delays.into_iter().max().expect("a heartbeat"))
 }
 
-/// The report covers at least the time from the first start of a search node to the last, and at most the whole run.
-fn report_agrees(lab: &Lab, ask: Ask<'_>, report: &Value, run: &RangeInclusive<i64>) {
-    let mut beats = Vec::new();
-    until("all heartbeats up to the end of the run", Duration::from_mins(3), || {
-        beats = counted_beats(lab, ask).unwrap_or_default();
-        !beats.is_empty() && beats.iter().all(|beat| beat.delay.is_some() || beat.written > *run.end())
-    });
-    let started = |host| fs::metadata(lab.prefix(host).join("run/opensearch.proc")).and_then(|file| file.modified());
-    let mut starts = HOSTS.map(|host| millis(started(host).expect("the record of a process")));
-    starts.sort_unstable();
-    assert!(run.contains(&starts[0]), "the last run has started all search nodes");
-    let (least, most) = (count_and_delay(&beats, &(starts[0]..=starts[2])), count_and_delay(&beats, run));
-    println!("reported: {report}; counted: {least:?} to {most:?}, of {} heartbeats in all", beats.len());
-    assert_eq!(report["missing"], 0);
-    assert!((least.0..=most.0).contains(&report["sent"].as_i64().expect("a count")));
-    assert!((least.1..=most.1).contains(&report["longest_delay"].as_i64().expect("a delay")));
+/// The report covers at least the steps of the run, and at most the whole run.
+fn report_agrees(run: &FinishedRun, beats: &[IndexedBeat]) {
+    // The report takes heartbeats of the same second together.
+    const RESOLUTION: i64 = 1000;
+    let (fewest, shortest) = count_and_delay(beats, &run.steps);
+    let (most, longest) = count_and_delay(beats, &run.whole);
+    println!("reported: {}; counted: {fewest} to {most}, longest delay {shortest} to {longest} ms", run.report);
+    assert_eq!(run.report["missing"], 0);
+    assert!((fewest..=most).contains(&number(&run.report["sent"])));
+    assert!((shortest..=longest + RESOLUTION).contains(&number(&run.report["longest_delay"])));
 }
 
 #[test]
@@ -175,23 +196,26 @@ fn no_line_is_lost_or_doubled_while_both_services_are_upgraded_and_esapply_is_ki
         (200..300).contains(&status).then_some(answer)
     };
     await_lines(&ask, &writers.each_ref().map(LineWriter::so_far), PATIENCE);
-    let shippers = lab.pids("shipper");
+    let other_shippers = lab.pids("shipper").split_off(1);
 
     lab.edit("3.9.2", "4.4.0");
-    lab.edit("2.19.1", "2.19.4");
+    lab.edit("2.19.3", "2.19.4");
     lab.esplan(&["lock"]).expect(0);
-    for (role, action) in KILLS {
-        kill_at(&lab, role, action);
-    }
-    let begin = millis(SystemTime::now());
-    let events = lab.esapply(&["--format", "json"]).expect(0).stdout;
-    let run = begin..=millis(SystemTime::now());
+    // A broker is down.
+    kill_at(&lab, "kafka", "switch");
+    writers.iter().for_each(LineWriter::rotate);
+    crash(&lab, "shipper", "node1");
+    // A broker starts.
+    kill_at(&lab, "kafka", "await ready");
+    // A search node is down.
+    kill_at(&lab, "opensearch", "switch");
+    crash(&lab, "indexer", "node1");
+    let run = apply_to_the_end(&lab);
 
     let written = writers.map(LineWriter::finish);
     println!("{written:?}");
     assert_eq!(await_lines(&ask, &written, Duration::from_mins(3)), LineCount { missing: 0, doubled: 0 });
-    let last: Value = serde_json::from_str(events.lines().last().expect("an event")).expect("JSON");
-    report_agrees(&lab, &ask, &last["outcome"]["heartbeats"], &run);
+    report_agrees(&run, &await_heartbeats(&lab, &ask));
 
     let versions = ask("GET", "/_cat/nodes?format=json&h=version", None);
     assert_eq!(versions, Some(json!(vec![json!({"version": "2.19.4"}); 3])));
@@ -199,6 +223,6 @@ fn no_line_is_lost_or_doubled_while_both_services_are_upgraded_and_esapply_is_ki
         let words = fs::read_to_string(format!("/proc/{pid}/cmdline")).expect("it runs");
         assert!(words.contains("/software/kafka-4.4.0-"), "{words}");
     }
-    assert_eq!(lab.pids("shipper"), shippers);
+    assert_eq!(lab.pids("shipper")[1..], other_shippers, "the upgrade restarts no shipper");
     lab.esplan(&["--detailed-exitcode"]).expect(0);
 }

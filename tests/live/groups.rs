@@ -13,7 +13,8 @@ cluster "{cluster}" { user "es_cluster"; }
 versions { VERSIONS; }
 hosts { "node[1-2]" address="{network}.[1-2]" transport="local"; }
 roles {
-    kafka on="node[1-2]" { heap "256m"; offsets-partitions 4; topic "orders" partitions=2; }
+    // With one copy, no other broker takes over the groups of a silent one.
+    kafka on="node[1-2]" { heap "256m"; offsets-partitions 4; replication-factor 1; min-insync-replicas 1; }
     OTHERS
 }
 "#;
@@ -67,6 +68,8 @@ fn lag_is_read(name: &str, versions: &str, others: &str, consumers: &[(&str, &[&
     let lab = Lab::new(name, &CLUSTER.replace("VERSIONS", versions).replace("OTHERS", others));
     lab.esplan(&["lock"]).expect(0);
     lab.esapply(&[]).expect(0);
+    let create = "tool kafka topics --create --topic orders --partitions 2 --replication-factor 1";
+    lab.run("esapply", &create.split(' ').collect::<Vec<_>>()).expect(0);
     assert_eq!(groups(&lab), json!({"groups": [], "more": 0, "problems": []}));
     assert!(lab.esplan(&["status"]).expect(0).stdout.contains(" 2 partitions"), "no topic of offsets was created");
 

@@ -8,8 +8,9 @@ fi
 # Debian builds the program without its templates, and no option names their folder.
 templates=/usr/share/prometheus/alertmanager
 if [ ! -r "$templates/default.tmpl" ]; then
-    echo "Debian's Alertmanager needs $templates. Lock the vendor's download, or run as root on this host:"
-    echo "mkdir -p $templates && cp $software/share/prometheus/alertmanager/*.tmpl $templates"
+    # A failed step shows only the last line.
+    echo "Debian's Alertmanager lacks its templates. Lock the vendor's download, or run as root on this host:" \
+        "mkdir -p $templates && cp $software/share/prometheus/alertmanager/*.tmpl $templates"
     exit 1
 fi
 exec "$software/bin/amtool" check-config "$2"

@@ -2,7 +2,7 @@
 groups:
 {%- for owner in monitored.alerts | where(is_on) | map(attribute='module') | unique %}
   - name: {{ cluster.name ~ '/' ~ owner }}
-    interval: "{{ interval | seconds }}s"
+    interval: "{{ rule_seconds }}s"
     rules:
 {%- for rule in monitored.alerts | selectattr('module', 'equalto', owner) | list | where(is_on) %}
       - alert: {{ rule.name }}

@@ -54,6 +54,7 @@ fn names(platform: &Platform, request: &SilenceRequest, now: u64) -> Value {
         json!({
             "name": instance.id.to_string(), "role": instance.id.role.as_str(), "service": instance.service.as_str(),
             "module": instance.module.name.as_str(),
+            "alerts_in_restarts": instance.module.alerts.iter().any(|alert| alert.in_restarts),
         })
     });
     json!({

@@ -10,6 +10,7 @@ use es_cluster::graph;
 use es_cluster::model::ServiceName;
 use serde_json::{Value, json};
 use std::fs;
+use std::process::Command;
 use tempfile::TempDir;
 
 const SHOP: &str = r#"
@@ -37,8 +38,9 @@ fn locked(cluster: &str) -> TempDir {
     let folder = crate::cli::folder(cluster);
     fs::create_dir(folder.path().join("modules")).expect("a folder");
     fs::write(folder.path().join("modules/shop.kdl"), SHOP).expect("written");
-    let did = esplan(folder.path(), &["lock"]);
-    assert_eq!(did.code, 0, "{did:?}");
+    let mut lock = Command::new(env!("CARGO_BIN_EXE_esplan"));
+    let did = lock.arg("lock").current_dir(&folder).env_clear().env("HOME", folder.path()).output().expect("it runs");
+    assert!(did.status.success(), "{did:?}");
     folder
 }
 

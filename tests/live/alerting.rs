@@ -150,7 +150,7 @@ fn converge(lab: &Lab) {
 fn a_rollout_raises_no_alert(lab: &Lab, webhook: &Webhook) {
     println!("{}", lab.run("esapply", &["restart", "all", "--yes"]).expect(0).text());
     until("the end of the silences", PATIENCE, || active_silences(lab).is_empty());
-    assert_eq!(instances_with(lab, "ALERTS"), BTreeSet::new(), "no alert outlasts its silence");
+    assert_eq!(look::json(&lab.address(1), 9193, "/api/v2/alerts"), json!([]), "no alert outlasts its silence");
     assert_eq!(webhook.heard(), BTreeSet::new());
     let fired =
         look::json(&lab.address(1), 9090, "/api/v1/query?query=last_over_time(ALERTS{alertstate='firing'}[1h])");

@@ -10,6 +10,8 @@ groups:
         for: "{{ holds_for(rule) | seconds }}s"
         labels:
           severity: {{ change_of(rule).severity | default(rule.severity, true) }}
+{#- Several modules have alerts of one name, which promtool takes for duplicates unless a label differs. #}
+          module: {{ owner }}
 {%- if rule.in_restarts %}
           in_restarts: expected
 {%- endif %}

@@ -135,8 +135,9 @@ fn the_rules_of_all_modules_pass_their_cases() {
         assert!(cases.contains(&format!("alertname=\"{}\"", name.trim_matches('"'))), "no case raises {name}");
     }
     put(lab, "cases.yml", &cases);
-    for arguments in [["check", "config", "scrape.yml"], ["test", "rules", "cases.yml"]] {
-        let ran = Command::new(&promtool).args(arguments).current_dir(&lab.controller).output().expect("promtool");
+    for arguments in ["check config --lint-fatal scrape.yml", "test rules cases.yml"] {
+        let ran =
+            Command::new(&promtool).args(arguments.split(' ')).current_dir(&lab.controller).output().expect("promtool");
         assert!(
             ran.status.success(),
             "{}{}",

@@ -148,7 +148,10 @@ fn converge(lab: &Lab) {
 }
 
 fn a_rollout_raises_no_alert(lab: &Lab, webhook: &Webhook) {
-    println!("{}", lab.run("esapply", &["restart", "all", "--yes"]).expect(0).text());
+    println!(
+        "{}",
+        lab.run("esapply", &["restart", "all", "--yes", "--waive", "quorum-outage=one voter each"]).expect(0).text()
+    );
     until("the end of the silences", PATIENCE, || active_silences(lab).is_empty());
     assert_eq!(look::json(&lab.address(1), 9193, "/api/v2/alerts"), json!([]), "no alert outlasts its silence");
     assert_eq!(webhook.heard(), BTreeSet::new());

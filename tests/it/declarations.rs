@@ -26,12 +26,15 @@ fn every_refused_declaration_has_a_case_with_its_report() {
         let report = refused.err().unwrap_or_else(|| panic!("{name} is accepted"));
         _ = writeln!(told, "{name}\n{report}");
     }
+    let words = |text: &str| text.split_whitespace().collect::<String>().replace('│', "");
+    let (reported, mut without_case) = (words(&told), BTreeMap::new());
     for module in shipped_modules() {
-        let name = module.name.as_str();
-        for refusal in &module.refusals.mistakes {
-            let words = |text: &str| text.split_whitespace().collect::<String>().replace('│', "");
-            assert!(words(&told).contains(&words(&refusal.help)), "{name}: no case is refused with: {}", refusal.help);
+        // The lock of this test records no parts of software. The cases of the module have such a lock.
+        let reachable = module.refusals.mistakes.iter().filter(|refusal| !refusal.when.0.value.contains(" in lacks"));
+        for refusal in reachable.filter(|refusal| !reported.contains(&words(&refusal.help))) {
+            without_case.insert(refusal.help.clone(), module.name.to_string());
         }
     }
+    assert!(without_case.is_empty(), "no case is refused with: {without_case:#?}");
     golden::assert_equal(golden::difference(&folder.join("declarations.txt"), &told).as_slice());
 }

@@ -1,7 +1,7 @@
 //! The effect of a change of each parameter of each shipped module: `fixtures/effects/`.
 
 use crate::golden;
-use crate::modules::{FOR_METRICS, Golden, platform_of, shipped_modules};
+use crate::modules::{FOR_FLOW, FOR_METRICS, Golden, platform_of, shipped_modules};
 use es_cluster::desired::{DesiredFile, DesiredJob, FilePlace, Instance, Platform};
 use es_cluster::model::OnChange;
 use std::collections::{BTreeMap, BTreeSet};
@@ -68,6 +68,22 @@ fn lines_for_metrics(module: &str) -> Option<&'static str> {
     }
 }
 
+/// The file with the roles on which a parameter of the flow is tried; `None` for other modules.
+fn roles_of_flow(module: &str, param: &str) -> Option<&'static str> {
+    const OF_INDEX: [&str; 7] = ["index", "shards", "replicas", "refresh", "field", "keep", "python"];
+    let needs_index = module == "shipper" && (param.starts_with("search-") || OF_INDEX.contains(&param));
+    FOR_FLOW.contains(&module).then_some(if needs_index { "without-kafka.kdl" } else { "through-kafka.kdl" })
+}
+
+/// The platform with the roles of a file, in which this module has these parameters.
+fn flow_platform(file: &str, module: &str, params: &str) -> Platform {
+    let mut roles = fs::read_to_string(folder().join(file)).expect(file);
+    for one in FOR_FLOW {
+        roles = roles.replace(&format!("{{{one}}}"), if one == module { params } else { "" });
+    }
+    platform_of(&Golden(&format!("{CLUSTER}{roles}}}\n")), "golden.kdl")
+}
+
 /// The platform with every module: this one on all of its hosts, with these parameters, and each other one on a single host.
 fn platform(known: &BTreeSet<String>, module: &str, params: &str) -> Platform {
     let mut text = CLUSTER.replace(HOSTS, ZONED_HOSTS);
@@ -85,6 +101,7 @@ fn platform(known: &BTreeSet<String>, module: &str, params: &str) -> Platform {
         }
         match one.as_str() {
             "jdk" | "libevent" | "systemd" => {}
+            _ if FOR_FLOW.contains(&one.as_str()) => {}
             "supervisord" if one != module || params.is_empty() => {}
             _ if one == module => _ = writeln!(text, "    {one} on=\"{hosts}\" {{ {params} }}"),
             _ => _ = writeln!(text, "    {one} on=\"{hosts}\" {{ {} }}", needed_by(module, one)),
@@ -163,12 +180,15 @@ fn each_parameter_has_the_effect_in_the_table() {
             loaded.params.keys().map(ToString::to_string).filter(|name| name != "for-role").collect();
         let here = cases.get(name).cloned().unwrap_or_default();
         assert_eq!(params, here.keys().cloned().collect(), "parameters of {name}, and those with a case");
-        if here.is_empty() {
-            continue;
-        }
-        let before = platform(&known, name, "");
+        let mut unchanged = BTreeMap::new();
         for (param, value) in &here {
-            let after = platform(&known, name, &format!("{param} {value}"));
+            let flow = roles_of_flow(name, param);
+            let with = |params: &str| match flow {
+                Some(file) => flow_platform(file, name, params),
+                None => platform(&known, name, params),
+            };
+            let before = &*unchanged.entry(flow).or_insert_with(|| with(""));
+            let after = with(&format!("{param} {value}"));
             let mut effects: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
             for (id, one) in &after.declared {
                 let found = before.declared.get(id).map_or_else(|| Some("start".to_owned()), |old| effect(old, one));
@@ -198,6 +218,12 @@ fn each_parameter_has_the_effect_in_the_table() {
             }
             if effects.is_empty() && loaded.drain.is_some() && names(&format!("{:?}", loaded.settings), param) {
                 effects.entry("nothing (how one is drained)".to_owned()).or_default().insert(name.clone());
+            }
+            if effects.is_empty() && names(&format!("{:?}", loaded.heartbeats), param) {
+                effects.entry("nothing (how heartbeats are judged)".to_owned()).or_default().insert(name.clone());
+            }
+            if effects.is_empty() && flow.is_some() && names(&format!("{:?}", loaded.settings), param) {
+                effects.entry("nothing (the template of new indices)".to_owned()).or_default().insert(name.clone());
             }
             assert!(!effects.is_empty(), "{param} of {name} changes nothing: what is it for?");
             _ = writeln!(told, "{name} {param} {value}");

@@ -83,6 +83,9 @@ pub(crate) const FOR_METRICS: [&str; 8] = [
     "nginx-exporter",
 ];
 
+/// The modules of the flow. They need newer services than [`CLUSTER`] has; their cases render them.
+pub(crate) const FOR_FLOW: [&str; 4] = ["shipper", "indexer", "pulse", "otelcol"];
+
 /// The shipped modules with the cluster file of a test.
 pub(crate) struct Golden<'a>(pub(crate) &'a str);
 
@@ -253,8 +256,8 @@ fn every_module_renders_the_same_files() {
     let known: BTreeSet<String> =
         known.iter().filter_map(|name| name.strip_suffix(".kdl")).map(str::to_owned).collect();
     // systemd belongs to the host, and is no software of es_cluster.
-    let known: BTreeSet<String> = known.into_iter().filter(|name| name != "systemd").collect();
-    let known: BTreeSet<String> = known.into_iter().filter(|name| !FOR_METRICS.contains(&name.as_str())).collect();
+    let has_role = |name: &str| name != "systemd" && !FOR_METRICS.contains(&name) && !FOR_FLOW.contains(&name);
+    let known: BTreeSet<String> = known.into_iter().filter(|name| has_role(name)).collect();
     assert_eq!(used, known, "a module without a role in this test");
 }
 

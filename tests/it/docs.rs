@@ -109,7 +109,9 @@ fn is_known(text: &str) -> bool {
                 })
             };
             let mut names = node.entries().iter().filter_map(|entry| entry.name());
-            names.all(|name| property(name.value())) && nodes(node.children().map_or(&[][..], KdlDocument::nodes), spec)
+            // Free `config` may have any nodes.
+            let block = node.children().filter(|_| node.name().value() != "config");
+            names.all(|name| property(name.value())) && nodes(block.map_or(&[][..], KdlDocument::nodes), spec)
         })
     }
     let parsed = KdlDocument::parse_v2(text);

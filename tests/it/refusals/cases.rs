@@ -165,20 +165,26 @@ impl ClusterText {
     pub(super) fn text(&self) -> String {
         let (head, mut said, rest): (_, BTreeMap<&str, &str>, _) = parts();
         let mut text = format!("{head}versions {{");
+        // The flow needs a Kafka whose topics es_cluster can make.
+        if self.modules().iter().any(|name| matches!(*name, "shipper" | "indexer")) {
+            said.insert("kafka", "\"2.3.1\"");
+        }
         said.extend(self.versions.iter().map(|(module, version)| (module.as_str(), version.as_str())));
         for (module, version) in said {
             _ = writeln!(text, "    {module} {version}");
         }
         _ = writeln!(text, "}}{rest}");
+        // An exporter needs its service on each of its hosts.
+        let has_exporter = self.modules().iter().any(|name| name.ends_with("-exporter"));
         for name in self.modules() {
             let module = module_named(name);
             if module.process.is_none() && module.jobs.is_empty() {
                 continue;
             }
-            let (own_ports, hosts) = beside_others(name);
+            let (own_lines, hosts) = beside_others(name);
             let given = self.roles.get(name).map_or("", String::as_str);
-            let own_ports = own_ports.iter().filter(|port| !given.contains(port.split(' ').next().unwrap_or_default()));
-            let mut params = own_ports.copied().collect::<Vec<_>>().join("; ");
+            let own_lines = own_lines.iter().filter(|line| !given.contains(line.split(' ').next().unwrap_or_default()));
+            let mut params = own_lines.copied().collect::<Vec<_>>().join("; ");
             if !params.is_empty() {
                 params.push_str("; ");
             }
@@ -190,7 +196,7 @@ impl ClusterText {
             let is_named = self.versions.contains_key(name) || self.roles.contains_key(name);
             let hosts = match self.hosts.get(name) {
                 Some(given) => given,
-                None if is_named => hosts,
+                None if is_named || has_exporter => hosts,
                 None => "node1",
             };
             _ = writeln!(text, "    {name} on=\"{hosts}\"{params}");
@@ -209,15 +215,20 @@ fn used_by(module: &str) -> Vec<&'static str> {
     match module {
         // It finds its upstream in `services`.
         "nginx" => vec!["kibana"],
+        "nginx-exporter" => vec!["nginx"],
         _ => module_named(module).uses.iter().filter_map(|used| Some(used.modules.first()?.as_str())).collect(),
     }
 }
 
-/// The ports of a module whose usual ones another module has, and its hosts.
+/// The lines that a module needs, such as ports whose usual ones another module has, and its hosts.
 fn beside_others(module: &str) -> (&'static [&'static str], &'static str) {
     match module {
         "opensearch" => (&["http-port 9220", "transport-port 9320"], "node[1-3]"),
         "opensearch-dashboards" => (&["port 5602"], "node[1-3]"),
+        "alertmanager" => (&[r#"webhook "ops" url="http://10.0.0.9/""#], "node[1-3]"),
+        "search-exporter" => (&[r#"for-role "opensearch""#], "node[1-3]"),
+        "redis-exporter" => (&[r#"for-role "redis""#], "node[1-3]"),
+        "nginx-exporter" => (&[r#"for-role "nginx""#], "node[1-3]"),
         _ => (&[], hosts_of(module)),
     }
 }

@@ -25,7 +25,15 @@ pub(super) fn ports(module: &Arc<Module>, found: &mut Found) {
         let listens = |version: &&Version| config::ports_of(module, &defaults, Some(version)).contains_key(param);
         let version = declared.when.as_ref().and_then(|_| module.release.tested.iter().find(listens));
         let version = version.map(|version| format!("version \"{version}\";")).unwrap_or_default();
-        let declared = ClusterText::default().role(name, &format!("{param} {taken}; {version}"));
+        let has_switch = module.params.keys().any(|other| other.as_str() == "metrics");
+        let metrics = match param.as_str() {
+            "metrics-port" if has_switch => "metrics #true; ",
+            "controller-metrics-port" => {
+                r#"metrics #true; version "4.4.0"; on "node1" { process-roles "controller"; }; "#
+            }
+            _ => "",
+        };
+        let declared = ClusterText::default().role(name, &format!("{metrics}{param} {taken}; {version}"));
         let case = Case::new(starts, Refusal::PORT_CONFLICT)
             .declaring(&declared.on(neighbour, "node[1-3]"))
             .about(move |message| message.starts_with(&says));

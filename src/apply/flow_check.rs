@@ -56,6 +56,8 @@ impl FlowWatch<'_> {
     async fn check(&self, step: &StepId) -> Result<(), StepError> {
         let mut hosts = self.hosts();
         hosts.retain(|host| !self.is_new(host) || self.run.state().flow.working.contains_key(host));
+        // A wait would only delay the start of what is down.
+        hosts.retain(|host| self.has_way(host));
         let last = self.without_late_hosts(self.read_last(&hosts).await).await;
         let next = |(host, last): (&HostName, &WrittenHeartbeat)| {
             (host.clone(), AwaitedHeartbeats::up_to_next(last.number + 1, last, true))

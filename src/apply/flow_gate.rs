@@ -154,14 +154,23 @@ impl FlowWatch<'_> {
         })
     }
 
-    /// Whether every part of the way from a host has been started. At a first start the last of them waits.
-    fn has_way(&self, host: &HostName) -> bool {
+    /// Whether every part of the way from a host has been started: its carrier, the forwarders, and the services that they
+    /// use. At a first start the last of them waits.
+    pub(super) fn has_way(&self, host: &HostName) -> bool {
         let runs = |id: &InstanceId| {
             self.observed(id).is_some_and(|seen| matches!(seen.process, ProcessObservation::Running(_)))
                 || self.run.state().started.contains(id)
         };
-        self.flow.senders.get(host).is_some_and(|sender| sender.carriers.iter().any(|carrier| runs(&carrier.id)))
-            && self.flow.forwarders.iter().all(|service| service.instances.iter().any(runs))
+        let can_carry = |carrier: &Instance| {
+            let used = carrier.module.uses.iter().filter_map(|used| carrier.used_service(&used.name));
+            let mut ours = used.filter_map(|name| self.run.platform.services.get(&name));
+            runs(&carrier.id) && ours.all(|service| service.instances.iter().any(runs))
+        };
+        let forwards = |service: &&DesiredService| {
+            service.instances.iter().filter_map(|id| self.run.platform.declared.get(id)).any(can_carry)
+        };
+        self.flow.senders.get(host).is_some_and(|sender| sender.carriers.iter().copied().any(can_carry))
+            && self.flow.forwarders.iter().all(forwards)
     }
 
     /// Whether the plan has found all instances of all other services serving, and these services healthy.

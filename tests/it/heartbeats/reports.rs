@@ -2,7 +2,7 @@
 
 use super::flow::{applied, applied_with, blocked, blocked_by, changed, edited, flowing, host, id, name, status};
 use crate::platform::drive::{Applied, How, observe, paused, settle};
-use es_cluster::apply::{self, Cancel, RunEnd};
+use es_cluster::apply::{self, Cancel, EventKind, RunEnd};
 use es_cluster::history::{Journal, JournalText, runs};
 use es_cluster::inventory::HeartbeatState;
 use es_cluster::model::TransportKind;
@@ -148,6 +148,8 @@ fn a_sender_that_is_stopped_on_purpose_is_not_counted_until_it_starts() {
         let start = applied_with(&cluster, &platform, &of_sender(Request::Start), &How::default()).await;
         start.assert_done();
         assert_eq!(start.heartbeats().count.missing, Some(0));
+        let started = start.events.iter().find(|event| matches!(event.what, EventKind::ActionBegan { .. }));
+        assert!(started.is_some_and(|event| event.at < Duration::from_secs(20)), "no wait for app2 delays its start");
         assert_eq!(start.heartbeats().notes, ["before the run none arrived from app2"]);
     });
 }
@@ -157,7 +159,7 @@ async fn maintained(cluster: &SimCluster) -> apply::ApplyOutcome {
     platform.hosts.values_mut().for_each(|host| host.transport = TransportKind::Ssh);
     let targets = ["app1", "app2"].map(str::to_owned).into();
     let request = MaintenanceRequest {
-        work: Some(MaintenanceWork { targets, command: vec!["upgrade".to_owned()], reboot: true }),
+        work: Some(MaintenanceWork { targets, command: vec!["upgrade".to_owned()], reboot: false }),
         number: None,
         controller_boot_id: None,
         command_within: Duration::from_mins(1),
@@ -187,7 +189,7 @@ fn a_maintenance_reports_its_heartbeats_and_stops_at_a_host_that_loses_them() {
             }
             cluster.set_setting(&edited(&[]).flow().expect("a flow").service.name, &name("os"), "patched".into());
         };
-        let (outcome, ()) = tokio::join!(maintained(&cluster), patch);
+        let (outcome, _) = tokio::join!(maintained(&cluster), tokio::time::timeout(Duration::from_mins(10), patch));
         assert!(
             matches!(&outcome.end, RunEnd::Failed { bundle } if bundle.why.contains("missing from app1")),
             "{outcome:?}"

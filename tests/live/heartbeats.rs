@@ -1,6 +1,7 @@
 //! Changes that leave every process healthy and stop the lines, on real Collectors, Kafka and OpenSearch.
 
 use crate::flow_support::{Ask, LineCount, LineWriter, ask_open, await_lines, documents, provide_collector};
+use crate::ingest_build::provide_ingest_build;
 use crate::lab::{Lab, until};
 use crate::secured::ca;
 use crate::secured_search::{OPS, SearchClient, put, write_files};
@@ -18,9 +19,7 @@ const CLUSTER: &str = r#"
 cluster "{cluster}" { user "es_cluster"; supervisor "supervisord"; }
 versions {
     supervisord "4.3.0"; jdk "17.0.9"; kafka "4.4.0"
-    opensearch "2.19.1" {
-        /* plugins */
-    }
+    /* search version */
 }
 rollout { canary 1 soak="1s"; batch 1; on-failure "rollback"; }
 hosts {
@@ -43,15 +42,21 @@ roles {
         on "app2" { logs "app" files="/var/tmp/es_cluster/{cluster}/apps/app2/app.log"; }
         /* shipper */
     }
-    pulse on="app1" { within "1m"; }
+    pulse on="app1" {
+        /* pulse */
+    }
     /* roles */
 }
 "#;
 
+const OPEN_VERSION: (&str, &str) = ("/* search version */", r#"opensearch "2.19.1""#);
+const SECURED_VERSION: (&str, &str) =
+    ("/* search version */", r#"opensearch "2.19.4" { plugin "opensearch-security" "2.19.4.0"; }"#);
+
 const KAFKA_ROLES: &str = r#"kafka on="node[1-3]" {
         tls ca="internal"; broker-password "ops"; acls "strict"
         heap "256m"; offsets-partitions 3
-        account "apps" password="app" writes="log-lines"
+        account "apps" password="app" reads="log-lines" writes="log-lines"
         /* kafka */
         config {
             controller.quorum.election.timeout.ms 3000; controller.quorum.fetch.timeout.ms 8000
@@ -90,6 +95,9 @@ impl FlowingLab {
     fn converged(name: &str, lines: &[(&str, &str)]) -> Self {
         let add = |text: String, (place, lines): &(&str, &str)| text.replace(place, &format!("{lines}\n{place}"));
         let lab = Lab::new(name, &lines.iter().fold(CLUSTER.to_owned(), add));
+        if lines.contains(&SECURED_VERSION) {
+            provide_ingest_build(&lab, "2.19.4");
+        }
         provide_collector(&lab);
         write_files(&lab, &[("first", &ca("first"))]);
         // The clock of app2 is an hour ahead.
@@ -162,15 +170,17 @@ fn gaps(ask: Ask<'_>) -> usize {
 #[test]
 #[ignore = "four Java services, and three gates that wait until their limit"]
 fn a_smaller_limit_of_messages_and_a_wrong_permission_in_kafka_go_back() {
-    let login = r#"kafka-user "apps"; kafka-password "app""#;
-    let flowing = FlowingLab::converged("heartbeats-kafka", &[("/* roles */", KAFKA_ROLES), ("/* shipper */", login)]);
+    let login = ("/* shipper */", r#"kafka-user "apps"; kafka-password "app""#);
+    let times = ("/* pulse */", r#"within "1m""#);
+    let flowing =
+        FlowingLab::converged("heartbeats-kafka", &[OPEN_VERSION, ("/* roles */", KAFKA_ROLES), login, times]);
     let lab = &flowing.lab;
     let brokers = lab.pids("kafka");
 
     let smaller_limit = ["/* kafka */", r#"topic "log-lines" max.message.bytes=100000"#];
     flowing.setting_goes_back(smaller_limit, &[], "topics of kafka");
-    let other_topic = [r#"writes="log-lines""#, r#"writes="lines-of-logs""#];
-    flowing.setting_goes_back(other_topic, &["--waive", "kafka.revoke=a test"], "undeclared-acls of kafka");
+    let only_reading = [r#"writes="log-lines""#, "/* no writes */"];
+    flowing.setting_goes_back(only_reading, &["--waive", "kafka.revoke=a test"], "undeclared-acls of kafka");
     assert_eq!(lab.pids("kafka"), brokers);
 
     lab.edit("/* brokers */", "socket.request.max.bytes 100000");
@@ -190,8 +200,8 @@ fn a_smaller_limit_of_messages_and_a_wrong_permission_in_kafka_go_back() {
 fn dropped_heartbeats_are_counted_and_a_wrong_role_in_opensearch_goes_back() {
     let security = ("/* opensearch */", r#"tls ca="internal"; user "ops"; password "ops""#);
     let login = ("/* shipper */", r#"search-user "apps"; search-password "app""#);
-    let plugin = ("/* plugins */", r#"plugin "opensearch-security" "2.19.1.0""#);
-    let flowing = FlowingLab::converged("heartbeats-search", &[plugin, security, login]);
+    let times = ("/* pulse */", r#"late "20s"; within "30s""#);
+    let flowing = FlowingLab::converged("heartbeats-search", &[SECURED_VERSION, security, login, times]);
     let lab = &flowing.lab;
     let search = SearchClient::new(lab, 1, Some(OPS));
     let ask = |method: &str, path: &str, body: Option<&Value>| {
@@ -213,9 +223,6 @@ fn dropped_heartbeats_are_counted_and_a_wrong_role_in_opensearch_goes_back() {
     let history = lab.esplan(&["history"]).expect(0).stdout;
     println!("{history}");
     assert!(history.contains(run.cost()) && lab.pid("shipper", "app2") == other_shipper);
-    let hosts = flowing.await_states(["arriving"; 2]);
-    assert_eq!((&hosts[0]["missing"], &hosts[1]["missing"]), (&dropped.into(), &0.into()));
-    assert!(hosts[1]["delay"].as_u64().is_some(), "a clock that is off makes no heartbeat late");
     lab.edit(dropping, "/* shipper */");
     lab.esapply(&[]).expect(0);
 
@@ -235,9 +242,12 @@ fn dropped_heartbeats_are_counted_and_a_wrong_role_in_opensearch_goes_back() {
     flowing.apply(&[], 0).says(&[" sent, 0 missing"]);
 
     lab.run("esapply", &["stop", "shipper@app2", "--yes"]).expect(0);
-    let restart = lab.run("esapply", &["restart", "shipper@app1", "--yes", "--waive", "max-unavailable=a test"]);
-    println!("{}", restart.text());
-    assert!(restart.expect(0).text().contains(" sent, 0 missing"));
+    let restart = lab.run("esapply", &["restart", "pulse@app1", "--yes"]).expect(0).text();
+    assert!(restart.contains(" sent, 0 missing") && restart.contains("not counted: app2"), "{restart}");
     lab.run("esapply", &["start", "shipper@app2", "--yes"]).expect(0);
+
+    let hosts = flowing.await_states(["arriving"; 2]);
+    assert_eq!((&hosts[0]["missing"], &hosts[1]["missing"]), (&dropped.into(), &0.into()));
+    assert!(hosts[1]["delay"].as_u64().is_some(), "a clock that is off makes no heartbeat late");
     flowing.has_every_line_once(&ask);
 }

@@ -3,6 +3,7 @@
 use crate::flow_support::{Ask, LineCount, LineWriter, await_lines, collector_pid, documents, provide_collector};
 use crate::ingest_build::provide_ingest_build;
 use crate::lab::{Lab, alive, record, signal, until};
+use crate::large_rollout::KilledAtEnd;
 use crate::secured::ca;
 use crate::secured_search::{OPS, SearchClient, put, write_files};
 use serde_json::{Value, json};
@@ -64,21 +65,21 @@ fn secured_lab() -> Lab {
 
 /// Runs `esapply` until its journal shows that an action on an instance of the role has begun.
 fn kill_at(lab: &Lab, role: &str, action: &str) {
-    let mut apply = lab.command("esapply", &["--yes"]).spawn().expect("esapply");
-    let ending = format!("-{}.jsonl", apply.id());
+    let apply = KilledAtEnd(lab.command("esapply", &["--yes"]).spawn().expect("esapply"));
+    let pid = apply.0.id();
+    let ending = format!("-{pid}.jsonl");
     let is_the_moment = |entry: &Value| {
         let of_role = entry["subject"].as_str().is_some_and(|subject| subject.starts_with(&format!("{role}@")));
         of_role && entry["record"] == "begin" && entry["action"] == action
     };
     until(&format!("{action} of {role}"), PATIENCE, || {
-        assert!(alive(apply.id()), "esapply ended before {action} of {role}");
+        assert!(alive(pid), "esapply ended before {action} of {role}");
         let journals = HOSTS.iter().flat_map(|host| fs::read_dir(lab.prefix(host).join("log/history"))).flatten();
         let own = journals.flatten().filter(|journal| journal.file_name().to_string_lossy().ends_with(&ending));
         let text: String = own.flat_map(|journal| fs::read_to_string(journal.path())).collect();
         text.lines().flat_map(serde_json::from_str::<Value>).any(|entry| is_the_moment(&entry))
     });
-    signal(apply.id(), "KILL");
-    apply.wait().expect("gone");
+    signal(pid, "KILL");
     println!("killed at {action} of {role}");
 }
 
@@ -105,18 +106,22 @@ struct FinishedRun {
 
 fn apply_to_the_end(lab: &Lab) -> FinishedRun {
     let mut command = lab.command("esapply", &["--yes", "--format", "json"]);
-    let mut apply = command.stdout(Stdio::piped()).spawn().expect("esapply");
+    let mut apply = KilledAtEnd(command.stdout(Stdio::piped()).spawn().expect("esapply"));
     // An event has the time since the run began, and is read a little later.
     let (mut began, mut events) = (i64::MAX, Vec::new());
-    for line in BufReader::new(apply.stdout.take().expect("a pipe")).lines() {
+    for line in BufReader::new(apply.0.stdout.take().expect("a pipe")).lines() {
         let event: Value = serde_json::from_str(&line.expect("a line")).expect("JSON");
+        if event["event"] == "planned" {
+            (began, events) = (i64::MAX, Vec::new());
+            continue;
+        }
         began = began.min(millis(SystemTime::now()) - event["at"].as_i64().expect("a time"));
         if ["step-ended", "warned", "failed", "ended"].iter().any(|kind| event["event"] == *kind) {
             println!("{event}");
         }
         events.push(event);
     }
-    assert!(apply.wait().expect("it ends").success());
+    assert!(apply.0.wait().expect("it ends").success());
     let times_of = |kind: &'static str| {
         let of_kind = events.iter().filter(move |event| event["event"] == kind);
         of_kind.filter_map(move |event| Some(began + event["at"].as_i64()?))

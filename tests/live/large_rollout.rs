@@ -16,7 +16,7 @@ roles { redis on="node[01-36]" { max-memory "8m"; databases 16; } }
 "#;
 
 /// A run that outlived the test would start the instances again.
-struct KilledAtEnd(Child);
+pub struct KilledAtEnd(pub Child);
 
 impl Drop for KilledAtEnd {
     fn drop(&mut self) {

@@ -221,6 +221,5 @@ fn no_line_is_lost_or_doubled_through_crashes_and_outages() {
 
     let written = traffic.writers.map(LineWriter::finish);
     assert_eq!(await_lines(&ask, &written, PATIENCE), LineCount::default());
-    println!("{}", lab.esplan(&["status"]).expect(0).stdout);
     lab.esplan(&["--detailed-exitcode"]).expect(0);
 }

@@ -27,7 +27,8 @@ receivers:
       independent: true
       max_in_flight:
         records: 100
-        bytes: 2097152
+        # For each partition. Decoded they take about ten times as much memory.
+        bytes: 1048576
         window: cross_fetch
     # Compressed bytes, about a tenth of what they take in memory.
     max_partition_fetch_size: 262144

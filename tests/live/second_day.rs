@@ -70,6 +70,8 @@ fn find_why_an_instance_does_not_start(lab: &Lab) {
     assert!(errors.expect(0).stdout.contains("ClassNotFoundException"));
     lab.edit(mistake, "");
     typed(lab, "esapply --yes").expect(0);
+    // As the manual says: that plan could not read the accounts and permissions, so the next run writes them.
+    typed(lab, "esapply --yes").expect(0);
 }
 
 fn read_a_message(lab: &Lab) {

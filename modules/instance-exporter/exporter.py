@@ -1,4 +1,7 @@
-"""Usage: exporter.py ADDRESS PORT RUN. Answers GET /metrics?role=ROLE with the metrics of the process in RUN/ROLE.proc."""
+"""Usage: exporter.py ADDRESS PORT RUN
+
+Answers GET /metrics?role=ROLE with the metrics of the process in RUN/ROLE.proc.
+"""
 
 import os
 import re

@@ -1,6 +1,7 @@
 //! Finds out before a change whose heartbeats arrive. Gates wait only for these hosts, so that a change is not blamed for
 //! what was broken before it, and a repair is not blocked.
 
+use super::flow_state::FlowBeforeChanges;
 use super::flow_wait::{ARRIVE, ASK_EVERY, AwaitedHeartbeats, HeartbeatDemand};
 use super::flow_watch::{FlowWatch, LastHeartbeats, named};
 use super::gate::Wait;
@@ -47,7 +48,7 @@ impl FlowWatch<'_> {
         let carries = step.kind.rolls().iter().any(|roll| self.gate_of(roll).is_some());
         let state = self.run.state();
         let changed = &state.flow.changed;
-        state.flow.broken_before.is_none()
+        state.flow.before.is_none()
             || (is_canary && !changed.is_empty())
             || (carries && changed.iter().any(|other| other != service))
     }
@@ -121,7 +122,6 @@ impl FlowWatch<'_> {
         let flow = &mut state.flow;
         let worked = std::mem::take(&mut flow.working);
         let was_partial = std::mem::replace(&mut flow.is_partial, is_partial);
-        flow.was_partial_before |= is_partial && flow.broken_before.is_none();
         flow.may_await_carriers = false;
         flow.changed.clear();
         for (host, awaited) in demand.by_host {
@@ -130,19 +130,19 @@ impl FlowWatch<'_> {
             }
         }
         let is_broken = |host: &HostName| !is_waived && !flow.working.contains_key(host);
-        let (broken, when): (BTreeSet<HostName>, _) = match flow.broken_before {
+        let (broken, when): (BTreeSet<HostName>, _) = match flow.before {
             None => (established.into_iter().filter(is_broken).collect(), "before the first change"),
             Some(_) => (worked.into_keys().filter(is_broken).collect(), "after the changes so far"),
         };
         let mut warnings = Vec::new();
         if !broken.is_empty() {
-            let waits = if flow.broken_before.is_none() { "no gate waits" } else { "only the end of the run waits" };
+            let waits = if flow.before.is_none() { "no gate waits" } else { "only the end of the run waits" };
             warnings.push(format!("heartbeats from {} do not arrive {when}; {waits} for them", named(&broken)));
         }
         if is_partial && !was_partial {
             warnings.push(format!("only a part of the heartbeats arrives {when}; a gate fails only if none does"));
         }
-        flow.broken_before.get_or_insert(broken);
+        flow.before.get_or_insert(FlowBeforeChanges { broken, was_partial: is_partial });
         warnings
     }
 }

@@ -40,13 +40,14 @@ impl FlowWatch<'_> {
             return false;
         }
         let flow = &self.run.state().flow;
-        let has_worsened = flow.working.len() < flow.have_worked.len() || (flow.is_partial && !flow.was_partial_before);
+        let has_worsened =
+            flow.working.len() < flow.have_worked.len() || (flow.is_partial && !flow.was_partial_before());
         !flow.have_worked.is_empty() && (has_worsened || !flow.changed.is_empty())
     }
 
     async fn await_new_heartbeats(&self, step: &Step, subject: &EventSubject) -> Result<(), StepError> {
         let hosts: Vec<HostName> = self.run.state().flow.have_worked.iter().cloned().collect();
-        let takes_any = self.run.state().flow.was_partial_before;
+        let takes_any = self.run.state().flow.was_partial_before();
         let next = |(host, last): (HostName, WrittenHeartbeat)| {
             (host, AwaitedHeartbeats::up_to_next(last.number + 1, &last, !takes_any))
         };

@@ -118,7 +118,7 @@ impl FlowWatch<'_> {
     async fn demand_of(&self, gate: &FlowGate) -> HeartbeatDemand {
         let (is_partial, is_stopped) = {
             let flow = &self.run.state().flow;
-            (flow.is_partial, flow.working.is_empty() && flow.broken_before.iter().flatten().next().is_some())
+            (flow.is_partial, flow.working.is_empty() && !flow.broken_before().is_empty())
         };
         let suspects_change = gate.is_of_lost_run && (is_partial || is_stopped);
         let works = |host: &HostName| self.run.state().flow.working.contains_key(host);

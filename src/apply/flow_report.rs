@@ -59,7 +59,7 @@ impl FlowWatch<'_> {
             }
             Err(why) => notes.push(format!("their arrival can't be read: {why}")),
         }
-        let broken = self.run.state().flow.broken_before.clone().unwrap_or_default();
+        let broken = self.run.state().flow.broken_before();
         notes.extend((!broken.is_empty()).then(|| format!("before the run none arrived from {}", named(&broken))));
         let stopped = self.run.state().flow.stopped.clone();
         notes.extend((!stopped.is_empty()).then(|| format!("not counted: {}, stopped on purpose", named(&stopped))));

@@ -11,16 +11,14 @@ pub(crate) struct FlowState {
     pub(super) sent: BTreeMap<HostName, Vec<SentHeartbeats>>,
     /// The hosts whose heartbeats are not counted, because their writer or their carriers are stopped on purpose.
     pub(super) stopped: BTreeSet<HostName>,
-    /// The hosts whose heartbeats did not arrive before the first change; `None` until that is checked.
-    pub(super) broken_before: Option<BTreeSet<HostName>>,
+    /// `None` until the first check.
+    pub(super) before: Option<FlowBeforeChanges>,
     /// The hosts whose heartbeats arrived at the last check, each with the last one that is known to have arrived.
     pub(super) working: BTreeMap<HostName, WrittenHeartbeat>,
     /// The hosts whose heartbeats have arrived at any check, and that still write some.
     pub(super) have_worked: BTreeSet<HostName>,
     /// At the last check only a part of the heartbeats arrived. So no single one can be expected.
     pub(super) is_partial: bool,
-    /// The same before the first change.
-    pub(super) was_partial_before: bool,
     /// A change since the last check may have stopped the heartbeats until their carriers change, too.
     pub(super) may_await_carriers: bool,
     /// The services that were changed since the last check.
@@ -29,6 +27,15 @@ pub(crate) struct FlowState {
     pub(super) has_put_back: bool,
     /// The settings that were written, by service. Only the first write is a canary.
     pub(super) settings: BTreeSet<(ServiceName, Name)>,
+}
+
+/// What was wrong with the flow before the first change.
+#[derive(Debug)]
+pub(super) struct FlowBeforeChanges {
+    /// The hosts whose heartbeats did not arrive.
+    pub(super) broken: BTreeSet<HostName>,
+    /// Only a part of the heartbeats arrived.
+    pub(super) was_partial: bool,
 }
 
 /// Heartbeats of one series.
@@ -40,6 +47,16 @@ pub(super) struct SentHeartbeats {
 }
 
 impl FlowState {
+    /// The hosts whose heartbeats did not arrive before the first change.
+    pub(super) fn broken_before(&self) -> BTreeSet<HostName> {
+        self.before.as_ref().map(|before| before.broken.clone()).unwrap_or_default()
+    }
+
+    /// Whether only a part of the heartbeats arrived before the first change.
+    pub(super) fn was_partial_before(&self) -> bool {
+        self.before.as_ref().is_some_and(|before| before.was_partial)
+    }
+
     /// Counts the heartbeats up to the last one of a host. `is_new`: the host had none when the run began.
     pub(super) fn count(&mut self, host: &HostName, last: &WrittenHeartbeat, is_new: bool) {
         let sent = self.sent.entry(host.clone()).or_default();

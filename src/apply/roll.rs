@@ -48,7 +48,7 @@ impl Run<'_> {
 
     /// Changes one instance, alone or in a wave.
     pub(super) async fn roll_in(&self, step: &Step, roll: &Roll, wave: Option<&WaveMembers>) -> Result<(), Halt> {
-        let result = self.roll_instance(step, roll, wave).await;
+        let result = Box::pin(self.roll_instance(step, roll, wave)).await;
         {
             let mut state = self.state();
             state.disturbed.remove(&roll.instance);

@@ -30,7 +30,7 @@ pub(super) enum ProbeRequest {
     },
     Kafka {
         port: u16,
-        extras: kafka::MetadataExtras,
+        extras: Box<kafka::MetadataExtras>,
     },
 }
 
@@ -91,7 +91,7 @@ impl ProbeRequest {
                 let partitions = spare || readers.may_read("partitions");
                 Self::Kafka {
                     port: port(probe, target)?,
-                    extras: kafka::MetadataExtras {
+                    extras: Box::new(kafka::MetadataExtras {
                         partitions,
                         apis,
                         spare,
@@ -102,7 +102,7 @@ impl ProbeRequest {
                         limits,
                         task,
                         change,
-                    },
+                    }),
                 }
             }
         })
@@ -164,17 +164,7 @@ impl fmt::Display for ProbeRequest {
             Self::Tcp { port, line: Some(line) } => write!(f, "`{}` on port {port}", printable(line, 60)),
             Self::Tcp { port, line: None } => write!(f, "port {port}"),
             Self::Exec { words } => write!(f, "`{}`", printable(&words.join(" "), 120)),
-            Self::Kafka { port, extras: kafka::MetadataExtras { task: Some(task), .. } } => match task {
-                kafka::BrokerTask::Accounts(_) => write!(f, "accounts on port {port}"),
-                kafka::BrokerTask::Moves(_) => write!(f, "moves of partitions on port {port}"),
-                kafka::BrokerTask::Leftovers(_) => write!(f, "throttles and registrations on port {port}"),
-                kafka::BrokerTask::Folders => write!(f, "log folders on port {port}"),
-                kafka::BrokerTask::Lag => write!(f, "copies that are not in sync on port {port}"),
-                kafka::BrokerTask::Groups(_) => write!(f, "consumer groups on port {port}"),
-                kafka::BrokerTask::Stalled(_) => write!(f, "the offsets of a group on port {port}"),
-                kafka::BrokerTask::SetAside(skipped) => write!(f, "setting aside {skipped} on port {port}"),
-                kafka::BrokerTask::Elect => write!(f, "an election of leaders on port {port}"),
-            },
+            Self::Kafka { port, extras } if let Some(task) = &extras.task => write!(f, "{task} on port {port}"),
             Self::Kafka { port, extras } => match (&extras.broker, &extras.topics) {
                 (Some(broker), _) if !broker.changes.is_empty() => {
                     write!(f, "changing its configuration on port {port}")

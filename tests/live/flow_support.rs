@@ -103,7 +103,7 @@ impl LineWriter {
     /// Renames the files as logrotate does. Some more lines go to the renamed file before the new one is opened.
     pub fn rotate(&self) {
         let numbered = |number: u32| self.path.with_extension(format!("log.{number}"));
-        let free = (1..).find(|number| !numbered(*number).exists()).expect("a number");
+        let free = (1..u32::MAX).find(|number| !numbered(*number).exists()).expect("a number");
         for number in (1..free).rev() {
             fs::rename(numbered(number), numbered(number + 1)).expect("a rotated file");
         }

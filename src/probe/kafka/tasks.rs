@@ -19,6 +19,7 @@ use super::stalled::{self, WatchedGroup};
 use crate::probe::answer::ProbeError;
 use crate::remote::Stream;
 use serde_json::{Value, json};
+use std::fmt;
 
 /// Partitions in one election; the controller's own have as many.
 const ELECTED_AT_ONCE: usize = 1000;
@@ -43,6 +44,22 @@ pub(in super::super) enum BrokerTask {
     Stalled(WatchedGroup),
     /// Copies messages to another topic, and moves a group past them.
     SetAside(SkippedMessages),
+}
+
+impl fmt::Display for BrokerTask {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Accounts(_) => f.write_str("accounts"),
+            Self::Moves(_) => f.write_str("moves of partitions"),
+            Self::Leftovers(_) => f.write_str("throttles and registrations"),
+            Self::Folders => f.write_str("log folders"),
+            Self::Lag => f.write_str("copies that are not in sync"),
+            Self::Groups(_) => f.write_str("consumer groups"),
+            Self::Stalled(_) => f.write_str("the offsets of a group"),
+            Self::SetAside(skipped) => write!(f, "setting aside {skipped}"),
+            Self::Elect => f.write_str("an election of leaders"),
+        }
+    }
 }
 
 impl BrokerTask {

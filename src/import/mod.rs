@@ -195,7 +195,11 @@ fn take_zones(drafts: &mut [ImportedRole<'_>], notes: &mut Vec<String>) -> HostZ
 
 /// Gives an instance the next free port if another one on its host has the same, as services do by themselves.
 fn free_ports(draft: &mut ImportedRole<'_>, taken: &mut BTreeMap<HostName, BTreeSet<i64>>) {
-    let ports = draft.module.params.iter().filter(|(_, param)| param.kind == ParamType::Port);
+    // An imported role has its metrics off.
+    let switched = draft.module.metrics.iter().filter(|metrics| metrics.switch.is_some());
+    let closed: Vec<_> = switched.flat_map(|metrics| &metrics.ports).collect();
+    let ports =
+        draft.module.params.iter().filter(|(name, param)| param.kind == ParamType::Port && !closed.contains(name));
     for (name, param) in ports {
         let said = draft.common.lines.get(name.as_str()).and_then(|line| line.split_whitespace().nth(1)?.parse().ok());
         let default = match &param.default {

@@ -304,7 +304,7 @@ fn systemd_supervises_the_same_processes() {
 fn the_cluster_file_of_this_repository_expands() {
     let path = format!("{}/cluster.kdl", env!("CARGO_MANIFEST_DIR"));
     let platform = platform_of(&DiskFiles, &path);
-    assert_eq!(platform.declared.len(), 7);
+    assert_eq!(platform.declared.len(), 13);
     for host in platform.hosts.values() {
         let own = host.supervisor.supervisord().expect("one of ours");
         assert!(own.config.contains(&format!("file={}\n", own.socket)), "{}", own.config);

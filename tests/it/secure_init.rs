@@ -155,7 +155,7 @@ fn a_platform_that_can_not_be_secured_leaves_no_file() {
 
     place.download("valkey-9.1.0-jammy-x86_64.tar.gz", "valkey");
     place.succeeds(&["modules", "copy", "redis"]);
-    place.edit("modules/redis.kdl", "params {", "params {\nmetrics-port type=\"port\" default=9121 doc=\"open\"");
+    place.edit("modules/redis.kdl", "params {", "params {\nadmin-port type=\"port\" default=9122 doc=\"open\"");
     place.refuses(&init("redis"), &["the platform would have", "redis", "nothing was written"]);
 
     fs::write(place.0.path().join("ca.pem"), "of another platform").expect("a file");

@@ -37,7 +37,12 @@ pub(crate) fn with_pager(size: u32) -> Platform {
     texts.0.insert("modules/pager.kdl".to_owned(), PAGER.into());
     let cluster = format!(
         r#"cluster "alerts"
-        hosts {{ "node[1-3]" address="10.0.0.[1-3]"; }}
+        // The boot id of a simulated host follows from its prefix.
+        hosts {{
+            node1 address="10.0.0.1" prefix="/hosts/node1"
+            node2 address="10.0.0.2" prefix="/hosts/node2"
+            node3 address="10.0.0.3" prefix="/hosts/node3"
+        }}
         roles {{ store on="node[1-3]" {{ size {size}; }}; pager on="node[2-3]"; }}"#
     );
     platform_of(&texts, &cluster)

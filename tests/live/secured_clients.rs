@@ -2,6 +2,7 @@
 
 use crate::alerts::rule;
 use crate::elasticsearch::{HASH, PASSWORD, SECRETS};
+use crate::ingest_build::provide_ingest_build;
 use crate::lab::{Lab, alive, signal, try_signal, until};
 use crate::look;
 use crate::secured::{ca, certify};
@@ -123,6 +124,7 @@ fn node_log(lab: &Lab, host: &str) -> String {
 #[test]
 fn clients_and_scheduled_jobs_work_on_a_secured_opensearch() {
     let lab = Lab::new("secured-search", &SEARCH.replace("roles {", SECRETS));
+    provide_ingest_build(&lab, "2.19.4");
     write_credentials(&lab);
     rule(&lab, "boom", "boom");
     lab.esplan(&["lock"]).expect(0);

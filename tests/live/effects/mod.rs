@@ -33,7 +33,9 @@ fn table(module: &str) -> Vec<(String, String, String)> {
         own.unwrap_or_else(|| "nothing".to_owned())
     };
     let cases = cases.get(module).expect("cases of the module");
-    cases.iter().map(|(param, value)| (param.clone(), value.clone(), of(param, value))).collect()
+    // These need further software or folders: `metrics.rs`, `alerting.rs` and `backup.rs` try them.
+    let cases = cases.iter().filter(|(param, _)| !param.contains("metrics") && *param != "repository");
+    cases.map(|(param, value)| (param.clone(), value.clone(), of(param, value))).collect()
 }
 
 /// Pid and start time.

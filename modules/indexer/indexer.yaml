@@ -32,6 +32,8 @@ receivers:
         window: cross_fetch
     # Compressed bytes, about a tenth of what they take in memory.
     max_partition_fetch_size: 262144
+    # By default each message costs the broker a fetch of its own. Few lines now wait up to 250 ms.
+    min_fetch_size: 131072
     # It finds new partitions only when it asks.
     metadata:
       refresh_interval: 1m

@@ -133,7 +133,9 @@ impl<'a> RoundPlanner<'_, 'a> {
         }
         let is_new = is_first_pass && service.is_new() && service.has_work();
         if is_new {
-            service.sequence.begin_lane(&graph::needed(known.input.platform, name));
+            // A collector of metrics would raise alerts for the targets that have yet to start.
+            let earlier = if declared.module.collects_metrics.is_some() { graph::before } else { graph::needed };
+            service.sequence.begin_lane(&earlier(known.input.platform, name));
         }
         if is_first_pass && service.has_work() {
             settings::add_before_start(known, declared, service.sequence);

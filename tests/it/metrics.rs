@@ -2,13 +2,16 @@
 
 use crate::module_cases::{blocks, esplan, with_module};
 use crate::modules::{Golden, expanded_with, modules, platform_of};
+use crate::platform::drive::{observe, paused, plan_of};
 use crate::released_modules::release;
 use es_cluster::cli::files::DiskFiles;
 use es_cluster::config::{KnownModules, ModuleFolder, ModuleOrigin, ModuleSearchPath};
 use es_cluster::expr::MAX_OUTPUT;
 use es_cluster::graph;
 use es_cluster::model::ServiceName;
+use es_cluster::sim::{Behaviour, SimCluster};
 use serde_json::{Value, json};
+use std::collections::BTreeSet;
 use std::fs;
 use std::process::Command;
 use tempfile::TempDir;
@@ -86,6 +89,22 @@ fn prometheus_changes_last_and_needs_no_other_service() {
     let prometheus = ServiceName::new("prometheus").expect("a name");
     assert_eq!(graph::service_order(&platform).ok().and_then(|mut order| order.pop()), Some(prometheus.clone()));
     assert_eq!(graph::needed(&platform, &prometheus), []);
+}
+
+#[test]
+fn prometheus_has_its_first_start_after_its_targets() {
+    paused(async {
+        let platform = platform_of(&Golden(WATCHED), "golden.kdl");
+        let inventory = observe(&SimCluster::new(&platform, Behaviour::default(), 1), &platform).await;
+        let (plan, _) = plan_of(&platform, &inventory);
+        let mut waiting = BTreeSet::from(["start opensearch-exporter@node2"]);
+        for step in &plan.steps {
+            if step.after.iter().any(|id| waiting.contains(id.0.as_str())) {
+                waiting.insert(&step.id.0);
+            }
+        }
+        assert!(waiting.contains("start prometheus@node1"), "{waiting:?}");
+    });
 }
 
 /// Its search modules export statistics in JSON as `metrics`.

@@ -72,11 +72,13 @@ pub use parse::parse;
 use args::{Esapply, EsapplyCommand, Esplan, EsplanCommand};
 use error::CliError;
 use exit::Exit;
+use include_dir::Dir;
 use std::future::Future;
 use terminal::Terminal;
 
-/// Runs `esplan` on the program's arguments.
-pub fn esplan() -> Exit {
+/// Runs `esplan` on the program's arguments, with the folders `modules` and `docs` that the program has embedded.
+pub fn esplan(modules: &'static Dir<'static>, docs: &Dir<'static>) -> Exit {
+    built_in::provide(modules);
     let args = match parse::<Esplan>(std::env::args_os()) {
         Ok(args) => args,
         Err(report) => return show_usage(&report),
@@ -106,7 +108,7 @@ pub fn esplan() -> Exit {
             Some(EsplanCommand::Explain { module }) => commands::explain(&args.common, module, &terminal),
             Some(EsplanCommand::Diff(files)) => diff::diff(&args.common, files, &terminal),
             Some(EsplanCommand::Completions { shell, program }) => Ok(shell::completions(*shell, *program, &terminal)),
-            Some(EsplanCommand::Manual(flags)) => manual::manual(flags, &terminal),
+            Some(EsplanCommand::Manual(flags)) => manual::manual(docs, flags, &terminal),
             Some(EsplanCommand::Man { out }) => shell::man(out, &terminal),
             Some(EsplanCommand::Adopt(flags)) => adopt::adopt(&args.common, flags, &terminal).await,
             Some(EsplanCommand::Import(flags)) => import::import(&args.common, flags, &terminal),
@@ -119,8 +121,9 @@ pub fn esplan() -> Exit {
     })
 }
 
-/// Runs `esapply` on the program's arguments.
-pub fn esapply() -> Exit {
+/// Runs `esapply` on the program's arguments, with the folder `modules` that the program has embedded.
+pub fn esapply(modules: &'static Dir<'static>) -> Exit {
+    built_in::provide(modules);
     let args = match parse::<Esapply>(std::env::args_os()) {
         Ok(args) => args,
         Err(report) => return show_usage(&report),

@@ -12,11 +12,18 @@ const NAMED: usize = 3;
 /// Shorter waits are not listed.
 const SHORTEST: Duration = Duration::from_secs(5);
 
+/// A wait that may still go on. Times count from the beginning of the run.
+#[derive(Debug)]
+struct OpenWait {
+    gate: String,
+    began: Duration,
+    last_seen: Duration,
+}
+
 /// All waits of a run.
 #[derive(Debug, Default)]
 pub(super) struct Waits {
-    /// Current waits: when they began, and the gate.
-    open: BTreeMap<EventSubject, (Duration, String)>,
+    open: BTreeMap<EventSubject, OpenWait>,
     /// Subjects that soak: their waits are not counted.
     soaking: BTreeSet<EventSubject>,
     ended: Vec<(Duration, EventSubject, String)>,
@@ -34,10 +41,11 @@ impl Waits {
             }
             EventKind::Waiting { subject, what, waited, .. } if !self.soaking.contains(subject) => {
                 let began = event.at.saturating_sub(*waited);
-                if self.open.get(subject).is_some_and(|(_, known)| known != what) {
-                    self.close(subject, event.at);
+                if self.open.get(subject).is_some_and(|open| open.gate != *what || began > open.last_seen) {
+                    self.close_when_last_seen(subject);
                 }
-                self.open.entry(subject.clone()).or_insert_with(|| (began, what.clone()));
+                let new = || OpenWait { gate: what.clone(), began, last_seen: event.at };
+                self.open.entry(subject.clone()).or_insert_with(new).last_seen = event.at;
             }
             EventKind::ActionEnded { subject, .. } | EventKind::StepEnded { subject, .. } => {
                 self.soaking.remove(subject);
@@ -46,7 +54,7 @@ impl Waits {
             EventKind::Failed { bundle, .. } => self.close(&bundle.subject, event.at),
             EventKind::Began { .. } | EventKind::Ended { .. } => {
                 for subject in self.open.keys().cloned().collect::<Vec<_>>() {
-                    self.close(&subject, event.at);
+                    self.close_when_last_seen(&subject);
                 }
             }
             _ => {}
@@ -54,8 +62,15 @@ impl Waits {
     }
 
     fn close(&mut self, subject: &EventSubject, at: Duration) {
-        if let Some((began, what)) = self.open.remove(subject) {
-            self.ended.push((at.saturating_sub(began), subject.clone(), what));
+        if let Some(OpenWait { gate, began, .. }) = self.open.remove(subject) {
+            self.ended.push((at.saturating_sub(began), subject.clone(), gate));
+        }
+    }
+
+    /// For a wait outside any action, such as one for heartbeats: no event tells its end.
+    fn close_when_last_seen(&mut self, subject: &EventSubject) {
+        if let Some(open) = self.open.get(subject) {
+            self.close(subject, open.last_seen);
         }
     }
 
@@ -131,5 +146,15 @@ mod tests {
         }
         assert_eq!(waits.line().as_deref(), Some("slowest waits: b healthy 42s, a healthy 9s"));
         assert_eq!(Waits::default().line(), None);
+    }
+
+    #[test]
+    fn the_time_between_two_waits_for_the_same_gate_does_not_count() {
+        let mut waits = Waits::default();
+        for event in [waiting(2, "a", 0), waiting(8, "a", 6), waiting(90, "a", 0), waiting(96, "a", 6), ended(97, "a")]
+        {
+            waits.see(&event);
+        }
+        assert_eq!(waits.line().as_deref(), Some("slowest waits: a healthy 7s, a healthy 6s"));
     }
 }

@@ -112,7 +112,7 @@ const BEFORE_METRICS: &str = "7826a8a3";
 
 #[test]
 fn the_statistics_of_a_pinned_search_service_are_no_target() {
-    let Some(release) = release(BEFORE_METRICS) else { return };
+    let release = release(BEFORE_METRICS);
     let folder = |path: String, origin| ModuleFolder { path, origin, required: true };
     let pinned = folder(release.path().join("modules").display().to_string(), ModuleOrigin::Pinned);
     let search_path = ModuleSearchPath(vec![pinned, folder(modules(), ModuleOrigin::BuiltIn)]);

@@ -125,7 +125,7 @@ fn a_declared_topic_goes_first_and_gets_the_rest_from_its_clients() {
 
 #[test]
 fn with_a_pinned_kafka_the_operator_is_told_what_to_declare() {
-    let Some(release) = release(RELEASES[0]) else { return };
+    let release = release(RELEASES[0]);
     let folder = |path: String, origin| ModuleFolder { path, origin, required: true };
     let pinned = folder(release.path().join("modules").display().to_string(), ModuleOrigin::Pinned);
     let modules =

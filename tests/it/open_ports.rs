@@ -56,7 +56,7 @@ roles {
 
 #[test]
 fn a_pinned_module_that_does_not_describe_a_port_never_passes_it_as_secured() {
-    let Some(release) = release(RELEASES[0]) else { return };
+    let release = release(RELEASES[0]);
     let modules = KnownModules::read(&DiskFiles, &release.path().join("modules").to_string_lossy());
     let platform =
         expanded_with(&modules, &Golden(SECURED_BEFORE), "golden.kdl").unwrap_or_else(|mistakes| panic!("{mistakes}"));

@@ -5,26 +5,25 @@ use es_cluster::cli::files::DiskFiles;
 use es_cluster::config::{KnownModules, ModuleFolder, ModuleOrigin, ModuleSearchPath};
 use es_cluster::desired::Platform;
 use std::fs;
-use std::io::Write as _;
 use std::process::Command;
 use tempfile::TempDir;
 
 /// The last release, and the one before it.
 pub(crate) const RELEASES: [&str; 2] = ["6d1ddb75", "91ecdca"];
 
-/// The modules of a release, and its test of what they render; `None` in a copy without the history.
-pub(crate) fn release(commit: &str) -> Option<TempDir> {
+/// The modules of a release, and its test of what they render.
+pub(crate) fn release(commit: &str) -> TempDir {
     let folder = tempfile::tempdir().expect("a folder");
     let archive = folder.path().join("release.tar");
     let mut git = Command::new("git");
     git.arg("archive").arg("-o").arg(&archive).args([commit, "modules", "fixtures/rendered", "tests/it/modules.rs"]);
-    if !git.current_dir(env!("CARGO_MANIFEST_DIR")).output().is_ok_and(|output| output.status.success()) {
-        // Not `eprintln!`, which the runner hides for a test that passes.
-        writeln!(std::io::stderr(), "skipped: this copy of the repository lacks the commit {commit}").expect("written");
-        return None;
-    }
+    let archived = git.current_dir(env!("CARGO_MANIFEST_DIR")).output().expect("git");
+    assert!(
+        archived.status.success(),
+        "this copy of the repository lacks the commit {commit}: run `git fetch --unshallow`"
+    );
     assert!(Command::new("tar").arg("-xf").arg(&archive).current_dir(folder.path()).status().expect("tar").success());
-    Some(folder)
+    folder
 }
 
 /// The platform of the release's own test, with a role of each module.
@@ -38,7 +37,7 @@ fn platform(release: &TempDir) -> Platform {
 
 #[test]
 fn pinned_modules_render_the_same_files() {
-    let Some(release) = release(RELEASES[0]) else { return };
+    let release = release(RELEASES[0]);
     let mut compared = 0;
     for instance in platform(&release).declared.values().filter(|instance| instance.id.role.as_str() != "scheduler") {
         let golden = release.path().join(format!("fixtures/rendered/{}.snap", instance.id));
@@ -53,7 +52,7 @@ fn pinned_modules_render_the_same_files() {
 /// The launcher is the tool's own, and has changed since. All other files are the module's.
 #[test]
 fn modules_of_the_first_release_render_the_same_files() {
-    let Some(release) = release(RELEASES[1]) else { return };
+    let release = release(RELEASES[1]);
     let mut compared = 0;
     for instance in platform(&release).declared.values() {
         let Ok(golden) = fs::read_to_string(release.path().join(format!("fixtures/rendered/{}.snap", instance.id)))
@@ -71,7 +70,7 @@ fn modules_of_the_first_release_render_the_same_files() {
 /// An operator adds a client to a platform whose other modules are pinned. These have no `exports`.
 #[test]
 fn a_new_client_reaches_a_pinned_service_over_tls() {
-    let Some(release) = release(RELEASES[0]) else { return };
+    let release = release(RELEASES[0]);
     fs::remove_file(release.path().join("modules/elastalert.kdl")).expect("removed");
     let folder = |path: String, origin| ModuleFolder { path, origin, required: true };
     let pinned = folder(release.path().join("modules").display().to_string(), ModuleOrigin::Pinned);

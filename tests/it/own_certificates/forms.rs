@@ -74,7 +74,7 @@ fn elasticsearch_gets_no_byte_order_mark() {
 
 #[test]
 fn pinned_modules_take_them_too() {
-    let Some(release) = release(RELEASES[0]) else { return };
+    let release = release(RELEASES[0]);
     let mut modules = KnownModules::new(&*release.path().join("modules").to_string_lossy());
     modules.add(&DiskFiles, ["kafka", "elasticsearch", "nginx", "supervisord"]);
     for form in forms().iter().filter(|form| ["pkcs1", "pkcs12", "shuffled", "crlf"].contains(&form.name)) {

@@ -11,6 +11,7 @@
 )]
 
 mod accept;
+mod accept_groups;
 mod adopt;
 mod adopt_packages;
 mod adopt_processes;
@@ -66,6 +67,7 @@ mod metrics;
 mod mirror;
 mod mirror_commands;
 mod module_cases;
+mod module_mistakes;
 mod modules;
 #[cfg(feature = "mutants")]
 mod mutants;
@@ -96,6 +98,7 @@ mod schemas;
 mod search_clients;
 mod secret_files;
 mod secure_init;
+mod set_up;
 mod silences;
 mod slow;
 mod software;

@@ -16,10 +16,14 @@ struct Releases {
     rows: &'static str,
 }
 
+pub(crate) fn built_in(module: &str) -> Arc<Module> {
+    let modules = concat!(env!("CARGO_MANIFEST_DIR"), "/modules");
+    load_module(&DiskFiles, module, modules, &mut Sources::new()).0.expect("the module")
+}
+
 /// Locks each release from a mirror that has nothing else, then from `install/`.
 async fn check(releases: Releases) {
-    let modules = concat!(env!("CARGO_MANIFEST_DIR"), "/modules");
-    let module = load_module(&DiskFiles, releases.module, modules, &mut Sources::new()).0.expect("the module");
+    let module = built_in(releases.module);
     for row in releases.rows.lines().filter(|row| !row.trim().is_empty()) {
         let [versions, processor, checksum, top, path] = row.split_whitespace().collect::<Vec<_>>()[..] else {
             panic!("{row}");
@@ -60,7 +64,7 @@ async fn check(releases: Releases) {
     }
 }
 
-fn checksum_file(form: &'static str, name: &str, content: &[u8]) -> (&'static str, String) {
+pub(crate) fn checksum_file(form: &'static str, name: &str, content: &[u8]) -> (&'static str, String) {
     let sha512 = digits::<sha2::Sha512>(content);
     match form {
         ".sha512" => (form, format!("{sha512}  {name}\n")),
@@ -77,9 +81,10 @@ fn checksum_file(form: &'static str, name: &str, content: &[u8]) -> (&'static st
 }
 
 /// Adoptium's answer for a version without a build number.
-fn list_temurin(mirror: &StandInMirror, version: &str, path: &str) {
+pub(crate) fn list_temurin(mirror: &StandInMirror, version: &str, path: &str) {
     let range = match version {
         "21.0.5" => "%5B21.0.5%2C21.0.6%29",
+        "21.0.10" => "%5B21.0.10%2C21.0.11%29",
         "25" => "%5B25.0.0%2C25.0.1%29",
         "8.0.452" => "%5B8.0.452%2C8.0.453%29",
         _ => return,

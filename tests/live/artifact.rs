@@ -31,7 +31,7 @@ fn loaded(folder: &Path, text: &str) -> Loaded {
 
 fn locked(cache: &Cache, loaded: &Loaded, vendor: &[PathBuf], existing: Option<&Lock>) -> Lock {
     let clients = Clients::default();
-    let downloads = Downloads::new(Some(Mirror::parse("file:///nonexistent").expect("a mirror")));
+    let downloads = Downloads::new(Some(Mirror::parse(&shared::mirror()).expect("a mirror")));
     let request = LockRequest {
         cluster: &loaded.cluster,
         modules: &loaded.modules,

@@ -1,5 +1,6 @@
 //! The commands of README.md, as a new user runs them: from an empty folder to a running platform, and back to nothing.
 
+use crate::shared;
 use std::fmt::Write as _;
 use std::fs;
 use std::os::unix::fs::chown;
@@ -20,6 +21,16 @@ fn commands(page: &str) -> String {
         let _ = write!(script, "{block}");
     }
     script
+}
+
+/// The user can't read the cache of root, which has the mirror.
+fn copy_of_mirror(home: &Path) -> String {
+    let (mirror, copy) = (shared::mirror(), home.join("mirror"));
+    let folder = Path::new(mirror.strip_prefix("file://").expect("a folder"));
+    if folder.exists() {
+        assert!(Command::new("cp").arg("-r").arg(folder).arg(&copy).status().expect("cp").success());
+    }
+    format!("file://{}", copy.display())
 }
 
 #[test]
@@ -43,7 +54,7 @@ fn the_first_page_takes_a_new_user_to_a_running_platform_and_back() {
         .env("HOME", home.path())
         // Java takes the home folder from the list of users, and this user has none there.
         .env("MAVEN_OPTS", format!("-Duser.home={}", home.path().display()))
-        .env("ES_CLUSTER_MIRROR", "file:///nonexistent")
+        .env("ES_CLUSTER_MIRROR", copy_of_mirror(home.path()))
         .env("PATH", path)
         .output()
         .expect("it runs");

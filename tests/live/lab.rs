@@ -202,8 +202,8 @@ impl Lab {
         };
         let mut command = Command::new(path);
         command.args(args).current_dir(&self.controller).env("XDG_CACHE_HOME", &self.cache_home).env("NO_COLOR", "1");
-        // No test contacts a vendor.
-        command.env("ES_CLUSTER_MIRROR", "file:///nonexistent").stdin(Stdio::null());
+        let maven_options = format!("{} {QUICK_JAVA}", std::env::var("MAVEN_OPTS").unwrap_or_default());
+        command.env("MAVEN_OPTS", maven_options).env("ES_CLUSTER_MIRROR", shared::mirror()).stdin(Stdio::null());
         command
     }
 
@@ -273,13 +273,15 @@ fn copy_modules(controller: &Path) {
 }
 
 /// Turns off Java's second compiler. It only pays in long runs, and would take half of the processor time of each start.
+const QUICK_JAVA: &str = "-XX:TieredStopAtLevel=1";
+
 fn start_java_quickly(modules: &Path) {
     const USUAL: &str = "jvm-options type=\"list\" default=\"\"";
     for fragment in ["java.kdl", "search.kdl"] {
         let path = modules.join("fragments").join(fragment);
         let text = fs::read_to_string(&path).expect("a fragment");
         assert!(text.contains(USUAL), "{text}");
-        let quick = USUAL.replace("\"\"", "\"-XX:TieredStopAtLevel=1\"");
+        let quick = USUAL.replace("\"\"", &format!("\"{QUICK_JAVA}\""));
         fs::write(path, text.replace(USUAL, &quick)).expect("a fragment");
     }
 }

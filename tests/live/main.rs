@@ -64,7 +64,6 @@ mod maintenance;
 mod masters;
 mod memcached;
 mod metrics;
-mod module_mistakes;
 mod moves;
 mod one_edit;
 mod opensearch;

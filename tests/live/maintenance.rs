@@ -50,6 +50,7 @@ const COUNT_BOOTS: &str = "printf '[Service]\\nExecStart=/bin/sh -c \"echo boot 
 
 fn platform(name: &str, supervisor: &str, roles: &str) -> Booted {
     let booted = Booted::with(name, &(CLUSTER.replace("SUPERVISOR", supervisor) + roles));
+    booted.lab.renew_modules();
     booted.lab.esplan(&["lock"]).expect(0);
     booted.lab.esapply(&[]).expect(0);
     on_each_host(&booted, COUNT_BOOTS);

@@ -10,6 +10,12 @@ pub fn path(name: &str) -> PathBuf {
     Path::new(env!("CARGO_TARGET_TMPDIR")).join(name)
 }
 
+/// The mirror that stands for all vendors' sites, so that no test contacts one. `./test` fills it on a machine without a
+/// client of conda-forge; elsewhere it is empty.
+pub fn mirror() -> String {
+    std::env::var("ES_CLUSTER_TEST_MIRROR").unwrap_or_else(|_| "file:///nonexistent".to_owned())
+}
+
 /// Waits for the lock with this name, and holds it until the file is dropped.
 fn exclusive(name: &str) -> File {
     let file = File::create(path(&format!("{name}.lock"))).expect("a lock file");

@@ -34,9 +34,13 @@ pub fn collector_pid(lab: &Lab, role: &str, host: &str) -> u32 {
     children.trim().parse().expect("one child")
 }
 
-/// Creates the folder for the logs of a host's applications: `/var/tmp/es_cluster/{cluster}/apps/HOST` in a cluster file.
+/// Creates the folder for the logs of a host's applications. In a cluster file it is `/opt/apps` on a machine, and
+/// `/var/tmp/es_cluster/{cluster}/apps/HOST` on a sandbox host.
 pub fn log_folder(lab: &Lab, host: &str) -> PathBuf {
-    let folder = lab.hosts.join("apps").join(host);
+    let folder = match lab.machines {
+        Some(_) => lab.prefix(host).with_file_name("apps"),
+        None => lab.hosts.join("apps").join(host),
+    };
     fs::create_dir_all(&folder).expect("a folder");
     folder
 }

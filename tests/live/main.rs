@@ -104,6 +104,7 @@ mod secured_search;
 mod shared;
 mod slow;
 mod ssh;
+mod story;
 mod systemd;
 mod tools;
 mod units;

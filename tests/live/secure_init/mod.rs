@@ -18,7 +18,7 @@ use std::time::Duration;
 const HOSTS: [&str; 3] = ["node1", "node2", "node3"];
 
 /// Runs `esplan init` in the place of the lab's own file.
-fn init(lab: &Lab, args: &[&str]) -> Ran {
+pub fn init(lab: &Lab, args: &[&str]) -> Ran {
     fs::remove_file(lab.controller.join("cluster.kdl")).expect("the lab's file");
     let _fetching = shared::fetching();
     lab.esplan(args).expect(0)

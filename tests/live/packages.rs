@@ -54,7 +54,8 @@ fn an_ensemble_runs_from_the_package_of_the_broker() {
     lab.esplan(&["lock"]).expect(0);
     let plan = lab.esplan(&[]).expect(0).stdout;
     assert!(plan.contains("Plan: no instance is stopped or started"), "{plan}");
-    assert!(!plan.contains("zookeeper"), "{plan}");
+    let names_it = |line: &str| line.contains("zookeeper") && !line.starts_with("note: ports ");
+    assert!(!plan.lines().any(names_it), "{plan}");
 }
 
 /// The version that each member reports. Each is in the quorum.

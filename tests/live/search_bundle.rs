@@ -2,6 +2,7 @@
 //! the job scheduler and a Java. It runs with a dedicated manager, without and with a certificate. Dashboards is a stand-in.
 
 use crate::elasticsearch::{HASH, PASSWORD, SECRETS};
+use crate::ingest_build::provide_ingest_build;
 use crate::lab::Lab;
 use crate::look;
 use crate::secured::{Ca, ca, certify};
@@ -10,12 +11,12 @@ use serde_json::{Value, json};
 use std::fs;
 use std::process::Command;
 
-/// Only for `esplan lock`, which fetches the parts. No complete build of 3.x in a registry has a security plugin there.
+/// Only for `esplan lock`, which fetches the parts. The registries have these plugins for this version alone.
 const PARTS: &str = r#"
 cluster "{cluster}" { supervisor "systemd"; }
 versions {
     jdk "17.0.9"
-    opensearch "2.19.1" { plugin "opensearch-security" "2.19.1.0"; plugin "opensearch-job-scheduler" "2.19.1.0"; }
+    opensearch "2.19.4" { plugin "opensearch-security" "2.19.4.0"; plugin "opensearch-job-scheduler" "2.19.4.0"; }
 }
 hosts { "node1" address="{network}.1" transport="local"; }
 roles { opensearch on="node1"; }
@@ -23,7 +24,7 @@ roles { opensearch on="node1"; }
 
 /// Takes the bundles of Java, OpenSearch and the plugins. As in the vendor's bundle, the settings of plugins are below `config/`.
 const ASSEMBLE: &str = r#"
-top=opensearch-2.19.1
+top=opensearch-2.19.4
 for folder in jdk . plugins/opensearch-security plugins/opensearch-job-scheduler; do
     mkdir -p $top/$folder
     tar -xf "$1" -C $top/$folder
@@ -32,14 +33,14 @@ done
 mkdir $top/config/opensearch-observability
 mv $top/plugins/opensearch-security/config $top/config/opensearch-security
 echo 'opensearch.observability: {}' >$top/config/opensearch-observability/observability.yml
-tar -c $top | gzip -1 >install/$top-linux-x64.tar.gz
-rm -r $top cluster.lock
+tar -c --sort=name --mtime=@0 $top | gzip -1 >install/$top-linux-x64.tar.gz
+rm -r $top cluster.lock install/opensearch-min-*
 "#;
 
 /// It declares no Java and no plugin.
 const CLUSTER: &str = r#"
 cluster "{cluster}" { user "es_cluster"; supervisor "supervisord"; }
-versions { supervisord "4.3.0"; opensearch "2.19.1"; opensearch-dashboards "2.19.4"; }
+versions { supervisord "4.3.0"; opensearch "2.19.4"; opensearch-dashboards "2.19.4"; }
 hosts { "node[1-2]" address="{network}.[1-2]" transport="local"; }
 roles {
     opensearch "manager" on="node1" { node-roles "cluster_manager"; heap "256m"; NODE }
@@ -60,12 +61,13 @@ const SECURED_NODE: &str = r#"
 /// A lab with the assembled archive in `install/`.
 fn lab_with_bundle(name: &str) -> Lab {
     let lab = Lab::new(name, PARTS);
+    provide_ingest_build(&lab, "2.19.4");
     lab.esplan(&["lock"]).expect(0);
     let parts = [
         "jdk-17.0.9",
-        "opensearch-2.19.1",
-        "opensearch-opensearch-security-2.19.1.0",
-        "opensearch-opensearch-job-scheduler-2.19.1.0",
+        "opensearch-2.19.4",
+        "opensearch-opensearch-security-2.19.4.0",
+        "opensearch-opensearch-job-scheduler-2.19.4.0",
     ];
     let mut assemble = Command::new("sh");
     assemble.args(["-euc", ASSEMBLE, "sh"]).args(parts.map(|part| lab.bundle(part))).current_dir(&lab.controller);
@@ -77,7 +79,7 @@ fn converges(lab: &Lab, cluster: &str) {
     lab.write(cluster);
     lab.esplan(&["lock"]).expect(0);
     let lock = fs::read_to_string(lab.controller.join("cluster.lock")).expect("a lock");
-    assert!(lock.contains("file opensearch-2.19.1-linux-x64.tar.gz") && !lock.contains("artifact \"jdk\""), "{lock}");
+    assert!(lock.contains("file opensearch-2.19.4-linux-x64.tar.gz") && !lock.contains("artifact \"jdk\""), "{lock}");
     lab.esapply(&[]).expect(0);
     lab.esplan(&["--detailed-exitcode"]).expect(0);
     let java = fs::read_link(format!("/proc/{}/exe", lab.pid("opensearch-data", "node2"))).expect("a program");

@@ -124,10 +124,16 @@ class AcceptTest(unittest.TestCase):
         self.assertEqual(self.accept("--due", "--minutes", "10", "backup", "unit", code=2), ["unit"])
 
     def test_a_pass_during_an_edit_proves_nothing(self):
-        self.let("unit", f"echo edited >{self.root}/src/lib.rs")
+        self.let("unit", f"echo edited >{self.root}/src/lib.rs; : >{self.root}/src/lib.rs")
         self.accept("unit", code=2)
-        (self.root / "src/lib.rs").write_text("")
-        self.accept("--list", "unit", code=2)
+
+    def test_a_failure_counts_although_it_writes_a_file(self):
+        self.accept("unit", "backup")
+        self.let("unit", f"touch {self.root}/src/it.snap.new {self.root}/src/regressions; exit 1")
+        self.accept("unit", code=1)
+        (self.root / "src/regressions").unlink()
+        self.accept("--list", "unit", code=1)
+        self.accept("--list", "backup")
 
     def test_half_a_line_in_the_ledger_hides_no_other(self):
         self.accept("unit", "backup")

@@ -2,6 +2,7 @@
 #![cfg(target_arch = "x86_64")]
 
 use crate::mirror::{DownloadingController, StandInMirror, archive, downloads_from};
+use crate::tidy::rust_files;
 use crate::vendor_sites::{built_in, checksum_file, list_temurin};
 use es_cluster::model::{Module, ModuleName};
 use std::path::Path;
@@ -9,7 +10,23 @@ use std::process::{Command, Output};
 use std::sync::Arc;
 
 /// What conda-forge gives the tests: module, version, ending of the checksum, top folder, and the maker's address.
-const RELEASES: [[&str; 5]; 3] = [
+const RELEASES: [[&str; 5]; 5] = [
+    [
+        "jdk",
+        "11.0.30",
+        ".sha256.txt",
+        "jdk-11.0.30+7",
+        "github.com/adoptium/temurin11-binaries/releases/download/jdk-11.0.30%2B7/\
+        OpenJDK11U-jdk_x64_linux_hotspot_11.0.30_7.tar.gz",
+    ],
+    [
+        "jdk",
+        "17.0.9",
+        ".sha256.txt",
+        "jdk-17.0.9+9",
+        "github.com/adoptium/temurin17-binaries/releases/download/jdk-17.0.9%2B9/\
+        OpenJDK17U-jdk_x64_linux_hotspot_17.0.9_9.tar.gz",
+    ],
     [
         "jdk",
         "21.0.10",
@@ -92,4 +109,19 @@ fn a_damaged_download_is_refused_and_the_next_run_fetches_it_again() {
     sites.file(path, archive(top, module));
     assert!(set_up(&sites, cache.path()).status.success());
     assert_eq!(sites.offsets(path).len(), 2);
+}
+
+#[test]
+fn the_set_up_has_each_java_that_a_live_test_declares() {
+    const FROM_PYPI: [&str; 2] = ["11.0.9", "11.0.13"];
+    // A test replaces it in an imported file.
+    const NEVER_LOCKED: &str = "8.0.202";
+    for (file, text) in rust_files("tests/live") {
+        let text = text.replace('\\', "");
+        for version in text.split("jdk \"").skip(1).filter_map(|rest| rest.split('"').next()) {
+            let is_fetched = RELEASES.iter().any(|release| release[..2] == ["jdk", version]);
+            let is_known = is_fetched || FROM_PYPI.contains(&version) || version == NEVER_LOCKED;
+            assert!(is_known, "{file} declares Java {version}: add it to fixtures/lab/vendors and to RELEASES");
+        }
+    }
 }

@@ -4,9 +4,6 @@ use crate::lab::{Lab, until};
 use crate::load::{Load, Watched};
 use crate::look;
 use crate::road::kill_at;
-use std::fs;
-use std::path::PathBuf;
-use std::process::Command;
 use std::time::Duration;
 
 const CLUSTER: &str = r#"
@@ -26,32 +23,6 @@ roles {
 const WATCHED: &[Watched] =
     &[Watched { service: "elasticsearch", role: "opensearch", port: 9200, ask: "/", hosts: 1..=3 }];
 
-/// Packs the complete Java of this machine as its vendor does. The runtime on the package index lacks Thai, without which
-/// OpenSearch 3 opens no index.
-pub fn provide_java(lab: &Lab) -> String {
-    let homes = fs::read_dir("/usr/lib/jvm").into_iter().flatten().flatten().map(|entry| entry.path());
-    let version = |home: &PathBuf| {
-        let about = fs::read_to_string(home.join("release")).ok()?;
-        let full = about.lines().find_map(|line| line.strip_prefix("JAVA_RUNTIME_VERSION=\""))?;
-        let version = full.trim_end_matches('"').trim_end_matches("-LTS").to_owned();
-        (version.split('.').next()?.parse::<u32>().ok()? >= 21).then_some(version)
-    };
-    let found = homes.filter_map(|home| Some((version(&home)?, home))).max();
-    let (version, home) = found.expect("a complete Java 21 or later below /usr/lib/jvm");
-    let major = version.split('.').next().expect("a number");
-    let name = format!("OpenJDK{major}U-jdk_x64_linux_hotspot_{}.tar.gz", version.replace('+', "_"));
-    let packed = Command::new("tar")
-        .args(["-czhf", &name, "--hard-dereference", "--exclude=*/src.zip", "--exclude=*/jmods", "--exclude=*/legal"])
-        .arg(format!("--transform=s,^\\.,jdk-{version},"))
-        .arg("-C")
-        .arg(home)
-        .arg(".")
-        .current_dir(lab.controller.join("install"))
-        .status();
-    assert!(packed.expect("tar").success());
-    version
-}
-
 #[test]
 #[ignore = "CI changes it on this repository's own platform"]
 fn opensearch_converges_and_changes_under_load() {
@@ -63,7 +34,7 @@ fn opensearch_converges_and_changes_under_load() {
 fn opensearch_3_converges_and_changes_under_load() {
     let lab = Lab::new("opensearch-3", CLUSTER);
     lab.edit("opensearch \"2.19.4\"", "opensearch \"3.6.0\"");
-    lab.edit("jdk \"17.0.9\"", &format!("jdk \"{}\"", provide_java(&lab)));
+    lab.edit("jdk \"17.0.9\"", "jdk \"21.0.10\"");
     converges_and_changes(&lab);
 }
 

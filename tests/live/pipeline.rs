@@ -114,6 +114,7 @@ impl<'a> Runner<'a> {
                 .args(["--noprofile", "--norc", "-eo", "pipefail", "-c", &script.text])
                 .current_dir(&self.lab.controller)
                 .env("XDG_CACHE_HOME", &self.lab.cache_home)
+                .env("ES_CLUSTER_MIRROR", crate::shared::mirror())
                 .env("PATH", path)
                 .envs(self.env.iter().map(|(key, value)| (*key, value)))
                 .stdin(Stdio::null())

@@ -5,7 +5,6 @@ use crate::canary::journals;
 use crate::lab::{Lab, signal, until};
 use crate::load::{Load, Watched};
 use crate::look::http;
-use crate::opensearch::provide_java;
 use crate::reindex::{CLUSTER, provide_reindex};
 use crate::running::Beside;
 use std::fmt::Write as _;
@@ -18,7 +17,7 @@ const V6: &str = r#"jdk "11.0.13"; elasticsearch "6.8.23";"#;
 const V7: &str = r#"jdk "11.0.13"; elasticsearch "7.10.2";"#;
 const V1: &str = r#"jdk "11.0.13"; opensearch "1.3.14" continues="elasticsearch" { plugin "reindex" "1.3.14"; };"#;
 const V2: &str = r#"jdk "17.0.9"; opensearch "2.19.1" continues="elasticsearch";"#;
-const V3: &str = r#"jdk "JAVA"; opensearch "3.6.0" continues="elasticsearch";"#;
+const V3: &str = r#"jdk "21.0.10"; opensearch "3.6.0" continues="elasticsearch";"#;
 
 /// The role keeps its name on the whole road.
 const WATCHED: &[Watched] =
@@ -163,10 +162,9 @@ fn elasticsearch_6_becomes_opensearch_3() {
     hop(&lab);
     make_index(&lab, "made-in-2", &expected);
 
-    let v3 = V3.replace("JAVA", &provide_java(&lab));
-    refused(&lab, V2, &v3, &["opensearch.old-indices", "made-in-7", "made-in-1"]);
+    refused(&lab, V2, V3, &["opensearch.old-indices", "made-in-7", "made-in-1"]);
     reindex(&lab);
-    lab.edit(V2, &v3);
+    lab.edit(V2, V3);
     hop(&lab);
 
     let searches = searches.end();

@@ -4,6 +4,7 @@ use crate::canary::redis;
 use crate::lab::{Lab, alive, claim, until};
 use crate::machines::TWO_HOSTS;
 use crate::shared;
+use es_cluster::model::Digest;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -11,6 +12,11 @@ use std::time::Duration;
 
 fn folder(name: &str) -> PathBuf {
     shared::path("saved").join(name)
+}
+
+/// Tells one build of the product from another. The program has the modules in it.
+fn product() -> String {
+    Digest::of(&fs::read(env!("CARGO_BIN_EXE_esapply")).expect("the program")).to_string()
 }
 
 /// Copies a folder with its owners, modes and times.
@@ -27,15 +33,18 @@ pub fn save(lab: &Lab, name: &str) {
     let _ = fs::remove_dir_all(&folder);
     copy(&lab.hosts, &folder.join("hosts"));
     copy(&lab.controller, &folder.join("controller"));
-    // The data has paths and addresses in it. This file comes last, and marks the copy as complete.
+    // The data has paths and addresses in it.
     fs::write(folder.join("place"), format!("{} {}", lab.cluster, lab.network)).expect("a file");
+    // This file comes last, and marks the copy as complete.
+    fs::write(folder.join("product"), product()).expect("a file");
 }
 
-/// Starts the platform that was saved under this name, with today's modules. Without one, runs the leg that saves it first.
+/// Starts the platform that was saved under this name, with today's modules. Unless this build of the product has saved
+/// one, runs the leg that does so first.
 pub fn resume(name: &str, earlier_leg: fn()) -> Lab {
     let folder = folder(name);
-    if !folder.join("place").exists() {
-        println!("no platform is saved as `{name}`: the earlier leg runs first");
+    if fs::read_to_string(folder.join("product")).ok() != Some(product()) {
+        println!("this build has saved no platform as `{name}`: the earlier leg runs first");
         earlier_leg();
     }
     let place = fs::read_to_string(folder.join("place")).expect("the earlier leg saves its platform");

@@ -214,6 +214,16 @@ fn a_search_node_keeps_its_name_and_its_placement_of_copies() {
 }
 
 #[test]
+fn a_keystore_with_only_its_seed_gets_no_todo() {
+    // The sizes in OpenSearch 2 and in Elasticsearch 6.
+    for size in [196, 207] {
+        let mut node = search_node("", "", "");
+        node.beside.insert("opensearch.keystore".to_owned(), size);
+        has(&valid(vec![vec![node]]), &["opensearch on="], &["keystore"]);
+    }
+}
+
+#[test]
 fn certificates_are_copied_and_keys_stay_on_their_hosts() {
     let (ca, own) = (certificate("ca").cert.pem(), [certificate("node1"), certificate("node2")]);
     let node = |own: &rcgen::CertifiedKey<rcgen::KeyPair>| {

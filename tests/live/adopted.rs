@@ -47,7 +47,9 @@ fn write_down(lab: &Lab, user: &str) -> String {
     println!("{written}");
     // The file of an ensemble of one lists no members.
     let is_of_single_member = |todo: &str| todo.contains("server.1 is") && todo.ends_with("is left out");
-    assert!(written.lines().filter(|line| line.contains("// TODO")).all(is_of_single_member), "{written}");
+    let is_of_log_folder = |todo: &str| todo.ends_with("to keep it, write log \"FOLDER\"");
+    let mut todos = written.lines().filter(|line| line.contains("// TODO"));
+    assert!(todos.all(|todo| is_of_single_member(todo) || is_of_log_folder(todo)), "{written}");
     lab.esplan(&["lock"]).expect(0);
     written
 }

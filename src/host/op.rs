@@ -46,7 +46,7 @@ pub enum Op {
     MaskUnit { host: Arc<DesiredHost>, instance: Arc<Instance>, unit: String, within: Duration },
     /// Takes the current generation from a stopped instance, so that nothing starts it. Then unmasks and starts the unit.
     ReturnToUnit { host: Arc<DesiredHost>, instance: Arc<Instance>, unit: String },
-    /// Starts the process, in place of one of another restart generation; returns when its record is written.
+    /// Starts the process; returns when its record is written.
     Start { host: Arc<DesiredHost>, instance: Arc<Instance>, first: bool },
     /// Records that the current generation was seen healthy, and that a very first start or an adoption is over.
     Accept { host: Arc<DesiredHost>, instance: Arc<Instance> },

@@ -318,16 +318,6 @@ is_recorded() {
     [ "$1" = "$start" ]
 }
 
-# outdated ROLE: prints `outdated` if the recorded process runs, and was started from another restart generation than
-# the current one
-outdated() {
-    is_recorded "$1" && [ -r "conf/$1/current/restart-generation" ] || return 0
-    IFS= read -r wanted <"conf/$1/current/restart-generation" || :
-    while IFS='=' read -r key value; do
-        [ "$key" != restart_generation ] || [ "$value" = "$wanted" ] || echo outdated
-    done <"run/$1.proc"
-}
-
 # take_over ROLE PID START-TIME WORD…: records a hand-started process as the role's own, if process id, start time and
 # command line still match. Otherwise it does nothing.
 take_over() {

@@ -34,7 +34,7 @@ impl RecordedProcess {
 }
 
 impl<T: Transport> RemoteHost<T> {
-    /// Starts an instance from its current generation, and waits for its process record.
+    /// Starts an instance, and waits for its process record.
     pub(super) async fn start(&self, host: &DesiredHost, instance: &Instance, first: bool) -> Result<(), HostError> {
         let (role, program) = (instance.id.role.as_str(), instance.process.program.as_str());
         let (flag, drained) = (format!("run/{role}.first"), format!("run/{role}.drained"));
@@ -45,14 +45,10 @@ impl<T: Transport> RemoteHost<T> {
             calls.add("end_first_start", [role]);
         }
         // A drained instance may get new data as soon as it runs.
-        calls.add("erase", [drained.as_str()]).add("reloaded", [role]).add("entry", [role]).add("outdated", [role]);
+        calls.add("erase", [drained.as_str()]).add("reloaded", [role]).add("entry", [role]);
         let action = format!("starting {role}");
-        let answer = self.units(&action, &host.prefix, &calls, Vec::new(), SHORT).await?;
-        if answer.ends_with(b"outdated\n") {
-            // The plan has seen no process, as in a crash loop, and the supervisor has started one before the switch.
-            self.stop(host, instance, instance.process.stop_within).await?;
-        }
-        if answer.starts_with(SupervisorKind::Systemd.word().as_bytes()) {
+        let supervisor = self.units(&action, &host.prefix, &calls, Vec::new(), SHORT).await?;
+        if supervisor.starts_with(SupervisorKind::Systemd.word().as_bytes()) {
             let calls = Calls::one("start_unit", [instance.unit.as_str()]);
             self.units(&action, &host.prefix, &calls, Vec::new(), START_WITHIN).await?;
         } else {

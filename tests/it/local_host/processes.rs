@@ -101,18 +101,6 @@ async fn a_service_outlives_its_supervisor_and_is_found_again() {
     assert_eq!(tail[1..], ["started", "bye"]);
 }
 
-/// A plan sees an instance in a crash loop between two of its starts, and has no stop for it.
-#[tokio::test]
-async fn a_start_replaces_a_process_that_the_supervisor_has_started_before_the_switch() {
-    let lab = Lab::new("overtaken");
-    let earlier = lab.instance("one", SERVICE, Vec::new());
-    bring_up(&lab, &earlier).await;
-    let corrected = lab.instance("one", &SERVICE.replace("echo started", "echo corrected"), Vec::new());
-    lab.switch(&corrected).await;
-    lab.start(&corrected).await.expect("started");
-    assert_eq!(running(&lab, &corrected).await.restart_generation, corrected.restart_generation);
-}
-
 #[tokio::test]
 async fn a_service_that_overwrites_its_environment_is_found_too() {
     let redis = "/usr/bin/redis-server";

@@ -9,6 +9,7 @@ mod certificates;
 mod collect_report;
 mod commits;
 mod compared_version;
+mod crash_loop;
 mod dispatcher;
 mod events;
 mod failure_report;

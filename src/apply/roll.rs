@@ -174,7 +174,8 @@ impl InstanceRoll<'_> {
             Action::Switch { to, .. } => {
                 run.operate(&Op::Switch { host, instance, to: *to }).await?;
                 run.switched(&self.instance.id, *to);
-                self.release_rollback(*to).await
+                self.release_rollback(*to).await?;
+                self.check_not_restarted().await
             }
             Action::Start { first } => self.start(*first).await,
             Action::Reload => run.operate(&Op::Reload { host, instance }).await,

@@ -259,6 +259,34 @@ fn instances_that_recover_before_their_repair_keep_the_budget() {
     });
 }
 
+/// The plan sees a crash loop between two starts, and so has no stop.
+#[test]
+fn a_process_that_the_supervisor_starts_before_the_switch_is_not_taken_for_the_corrected_one() {
+    paused(async {
+        let (cluster, _) = converged(&two_tiers(), Behaviour::default(), 1).await;
+        let correct = declare(&two_tiers().changed(Change::Conf(0, 0)));
+        cluster.declare(&correct);
+        let looping = correct.declared.values().next().expect("an instance");
+        let (host, role) = (&looping.id.host, looping.id.role.as_str());
+        let simulated = || cluster.machine(host).expect("a host").instances[role].clone();
+        let earlier_process = simulated().process;
+        cluster.kill(&looping.id);
+        let supervisor = async {
+            while simulated().generation(&looping.content_generation).is_none() {
+                tokio::time::sleep(Duration::from_millis(1)).await;
+            }
+            cluster.by_hand(host, |machine| machine.instances.get_mut(role).expect(role).process = earlier_process);
+        };
+        let how = How::default();
+        let (applied, ()) = tokio::join!(converge(&cluster, &correct, &how), supervisor);
+        let why = format!("{} was started again since the plan was made", looping.id);
+        assert_eq!(*applied.end(), RunEnd::Stale { why }, "{}", applied.report());
+
+        converge(&cluster, &correct, &how).await.assert_done();
+        assert_eq!(simulated().process.expect("a process").content, looping.content_generation);
+    });
+}
+
 #[test]
 fn the_first_interrupt_ends_the_wait_for_a_service_that_does_not_come_up() {
     for fault in [GenerationFault::NeverReady, GenerationFault::Ails] {

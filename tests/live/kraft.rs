@@ -7,12 +7,12 @@ use std::fs;
 
 const CLUSTER: &str = r#"
 cluster "{cluster}" { user "es_cluster"; supervisor "supervisord"; }
-versions { supervisord "4.3.0"; jdk "17.0.9"; kafka "4.4.0"; }
+versions { supervisord "4.3.0"; jdk "17.0.9"; kafka "3.9.2"; }
 rollout { canary 1 soak="1s"; batch 1; on-failure "rollback"; }
 hosts { "node[1-3]" address="{network}.[1-3]" transport="local"; }
 roles {
     kafka on="node[1-3]" {
-        heap "256m"; offsets-partitions 3
+        heap "256m"; metadata "kraft"; offsets-partitions 3
         // Three brokers start at once on two processors.
         config { controller.quorum.election.timeout.ms 3000; controller.quorum.fetch.timeout.ms 8000; }
     }
@@ -39,8 +39,6 @@ pub fn lose_disk(lab: &Lab, host: &str, role: &str) {
 
 fn converged_at_3_9(name: &str) -> Lab {
     let lab = Lab::new(name, CLUSTER);
-    lab.edit("kafka \"4.4.0\"", "kafka \"3.9.2\"");
-    lab.edit("heap \"256m\";", "heap \"256m\"; metadata \"kraft\";");
     lab.esplan(&["lock"]).expect(0);
     lab.esapply(&[]).expect(0);
     lab
@@ -56,19 +54,17 @@ fn each_restarted_once_and_alone(load: Load) {
     }
 }
 
-#[test]
-#[ignore = "CI restarts brokers in an upgrade"]
-fn three_brokers_without_zookeeper_converge_and_change() {
-    let lab = Lab::new("kraft", CLUSTER);
-    lab.esplan(&["lock"]).expect(0);
-    lab.esapply(&[]).expect(0);
-    lab.esplan(&["--detailed-exitcode"]).expect(0);
-    lab.edit("offsets-partitions 3", "offsets-partitions 3; num-partitions 6");
-    lab.esapply(&[]).expect(0);
-    lab.edit("num-partitions 6", "num-partitions 6; min-insync-replicas 1");
-    assert!(!lab.esapply(&[]).expect(0).text().contains("stop"), "it takes effect without a restart");
-    lab.esplan(&["--detailed-exitcode"]).expect(0);
-    lab.esplan(&["status"]).expect(0);
+#[track_caller]
+fn assert_runs(lab: &Lab, version: &str) {
+    for pid in lab.pids("kafka") {
+        let words = fs::read_to_string(format!("/proc/{pid}/cmdline")).expect("it runs");
+        assert!(words.contains(&format!("/software/kafka-{version}-")), "{words}");
+    }
+}
+
+fn finalize(lab: &Lab) {
+    let raised = lab.run("esapply", &["run", "finalize", "--yes"]).expect(0);
+    assert!(raised.stdout.contains("metadata.version was upgraded"), "{}", raised.text());
 }
 
 /// Each broker restarts once, never beside another, and every acknowledged message is there afterwards.
@@ -80,48 +76,48 @@ fn brokers_go_from_3_9_to_4_under_a_writer() {
     lab.esplan(&["lock"]).expect(0);
     lab.esapply(&[]).expect(0);
     each_restarted_once_and_alone(load);
-    for pid in lab.pids("kafka") {
-        let words = fs::read_to_string(format!("/proc/{pid}/cmdline")).expect("it runs");
-        assert!(words.contains("/software/kafka-4.4.0-"), "{words}");
-    }
-    let raised = lab.run("esapply", &["run", "finalize", "--yes"]).expect(0);
-    assert!(raised.stdout.contains("metadata.version was upgraded"), "{}", raised.text());
+    assert_runs(&lab, "4.4.0");
+    finalize(&lab);
     lab.esplan(&["--detailed-exitcode"]).expect(0);
 }
 
 #[test]
-#[ignore = "six starts of each broker"]
-fn an_upgrade_can_go_back_until_it_is_finalized_and_a_lost_disk_is_filled_again() {
-    let lab = converged_at_3_9("raised");
-    lab.edit("kafka \"3.9.2\"", "kafka \"4.4.0\"");
-    lab.esplan(&["lock"]).expect(0);
-    let upgraded = lab.esapply(&[]).expect(0).text();
-    assert!(upgraded.contains("note: after this upgrade of kafka: "), "{upgraded}");
-    lab.esplan(&["--detailed-exitcode"]).expect(0);
-    lab.run("esapply", &["rollback", "--yes"]).expect(0);
-    lab.run("esapply", &["release", "all", "--yes"]).expect(0);
-    lab.esapply(&[]).expect(0);
-    lab.run("esapply", &["run", "finalize", "--dry-run"]).expect(0);
-    let raised = lab.run("esapply", &["run", "finalize", "--yes"]).expect(0);
-    assert!(raised.stdout.contains("metadata.version was upgraded"), "{}", raised.text());
-
-    // The disk of a node is replaced. It gets the same cluster id, and the others fill it.
-    lab.run("esapply", &["stop", "kafka@node1", "--yes"]).expect(0);
-    lose_disk(&lab, "node1", "kafka");
-    lab.run("esapply", &["start", "kafka@node1", "--yes"]).expect(0);
-    lab.esplan(&["--detailed-exitcode"]).expect(0);
-}
-
-#[test]
-#[ignore = "ten controllers of es_cluster"]
-fn an_upgrade_survives_ten_controllers_and_loses_nothing() {
-    let mut lab = converged_at_3_9("tenkills");
+#[ignore = "four starts of each broker"]
+fn an_upgrade_survives_ten_controllers_and_can_go_back_until_it_is_finalized() {
+    let mut lab = converged_at_3_9("kraft");
     let load = Load::light(&lab, 1..=3, &watched("kafka"));
     lab.edit("kafka \"3.9.2\"", "kafka \"4.4.0\"");
     lab.esplan(&["lock"]).expect(0);
     kill_controllers(&mut lab, KILLS);
     lab.esapply(&[]).expect(0);
-    lab.run("esapply", &["run", "finalize", "--yes"]).expect(0);
-    lab.esplan(&["--detailed-exitcode"]).expect(0);
     each_restarted_once_and_alone(load);
+    lab.esplan(&["--detailed-exitcode"]).expect(0);
+
+    lab.run("esapply", &["rollback", "kafka", "--yes"]).expect(0);
+    assert_runs(&lab, "3.9.2");
+    lab.run("esapply", &["release", "all", "--yes"]).expect(0);
+    let upgraded = lab.esapply(&[]).expect(0).text();
+    assert!(upgraded.contains("note: after this upgrade of kafka: "), "{upgraded}");
+    lab.run("esapply", &["run", "finalize", "--dry-run"]).expect(0);
+    finalize(&lab);
+
+    a_lost_disk_is_filled_again(&lab);
+    a_dynamic_setting_needs_no_restart(&lab);
+    lab.esplan(&["--detailed-exitcode"]).expect(0);
+    lab.esplan(&["status"]).expect(0);
+}
+
+/// The node gets the same cluster id, and the others fill it.
+fn a_lost_disk_is_filled_again(lab: &Lab) {
+    lab.run("esapply", &["stop", "kafka@node1", "--yes"]).expect(0);
+    lose_disk(lab, "node1", "kafka");
+    lab.run("esapply", &["start", "kafka@node1", "--yes"]).expect(0);
+}
+
+fn a_dynamic_setting_needs_no_restart(lab: &Lab) {
+    let before = lab.pids("kafka");
+    lab.edit("offsets-partitions 3", "offsets-partitions 3; min-insync-replicas 1");
+    lab.esplan(&["--detailed-exitcode"]).expect(2);
+    lab.esapply(&[]).expect(0);
+    assert_eq!(lab.pids("kafka"), before);
 }

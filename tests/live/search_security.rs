@@ -1,4 +1,5 @@
-//! Real OpenSearch with its security plugin, from nothing: TLS on both ports, users, and the password of a key in the keystore.
+//! Real OpenSearch with its security plugin, after a failed first start: TLS on both ports, users, and the password of a key
+//! in the keystore.
 
 use crate::elasticsearch::{HASH, PASSWORD, SECRETS};
 use crate::lab::Lab;
@@ -22,6 +23,7 @@ roles {
         user "ops"; password "password"; account "ops" hash="hash" roles="all_access"
         keystore "plugins.security.ssl.http.pemkey_password_secure" value="key-password"
         keystore "plugins.security.ssl.transport.pemkey_password_secure" value="key-password"
+        jvm-options "-XX:+NoSuchOption"
         config { cluster.routing.allocation.disk.threshold_enabled #false; }
     }
 }
@@ -40,7 +42,7 @@ fn handshake(lab: &Lab, port: u16) -> String {
 
 #[test]
 #[ignore = "four minutes"]
-fn opensearch_is_secured_from_its_first_start() {
+fn opensearch_is_secured_from_its_first_start_and_a_node_leaves() {
     let lab = Lab::new("search-security", &CLUSTER.replace("roles {", SECRETS));
     let authority = ca("search");
     certify(&lab, &authority, vec!["search".to_owned()], "node");
@@ -60,8 +62,11 @@ fn opensearch_is_secured_from_its_first_start() {
     fs::rename(file("encrypted.key"), file("node.key")).expect("the key");
 
     lab.esplan(&["lock"]).expect(0);
+    lab.esapply(&[]).expect(4);
+    lab.edit("-XX:+NoSuchOption", "-XX:TieredStopAtLevel=1");
     lab.esapply(&[]).expect(0);
-    assert!(lab.esplan(&["status"]).expect(0).text().contains("green, 3 nodes"));
+    let status = lab.esplan(&["status"]).expect(0).text();
+    assert!(status.contains("green, 3 nodes") && !status.contains("can't be read"), "{status}");
     lab.esplan(&["--detailed-exitcode"]).expect(0);
     for port in [9200, 9300] {
         let said = handshake(&lab, port);
@@ -71,5 +76,10 @@ fn opensearch_is_secured_from_its_first_start() {
     // Its settings are changed and restored with the user's password.
     lab.edit("heap \"320m\"", "heap \"330m\"");
     lab.esapply(&[]).expect(0);
+    lab.esplan(&["--detailed-exitcode"]).expect(0);
+    // The index of the accounts has a copy on every node.
+    lab.edit("on=\"node[1-3]\"", "on=\"node[1-2]\"");
+    lab.esapply(&[]).expect(0);
+    assert!(lab.esplan(&["status"]).expect(0).text().contains("green, 2 nodes"));
     lab.esplan(&["--detailed-exitcode"]).expect(0);
 }

@@ -1,9 +1,7 @@
-//! Real OpenSearch with indices and settings that es_cluster did not make, and with a first start that fails.
+//! Real OpenSearch with indices and settings that es_cluster did not make.
 
-use crate::elasticsearch::{HASH, PASSWORD, SECRETS};
 use crate::lab::{Lab, alive, signal, until};
 use crate::look;
-use crate::secured::{ca, certify};
 use serde_json::{Value, json};
 use std::fs::{self, File};
 use std::time::Duration;
@@ -145,46 +143,4 @@ fn an_untidy_cluster_is_changed_stopped_started_and_made_smaller() {
     a_restart_accepts_the_old_faults_and_not_its_own(&lab);
     all_tiers_start_after_a_full_stop(&lab);
     a_manager_with_data_leaves(&lab);
-}
-
-const SECURED: &str = r#"
-cluster "{cluster}" { user "es_cluster"; supervisor "supervisord"; }
-versions {
-    supervisord "4.3.0"; jdk "17.0.9"
-    opensearch "2.19.4" { plugin "opensearch-security" "2.19.4.0"; }
-}
-rollout { canary 1 soak="1s"; }
-hosts { "node[1-3]" address="{network}.[1-3]" transport="local"; }
-roles {
-    opensearch on="node[1-3]" {
-        heap "320m"; certificate "node.pem"; certificate-key "key"; ca "ca.pem"; server-name "search"
-        user "ops"; password "password"; account "ops" hash="hash" roles="all_access"
-        jvm-options "-XX:+NoSuchOption"
-        config { cluster.routing.allocation.disk.threshold_enabled #false; }
-    }
-}
-"#;
-
-#[test]
-#[ignore = "three secured nodes start"]
-fn a_failed_first_start_with_security_is_corrected_and_a_node_leaves() {
-    let lab = Lab::new("search-corrected", &SECURED.replace("roles {", SECRETS));
-    let authority = ca("search");
-    certify(&lab, &authority, vec!["search".to_owned()], "node");
-    for (name, text) in [("ca.pem", &*authority.pem()), ("ops.hash", HASH), ("ops.password", PASSWORD)] {
-        fs::write(lab.controller.join(name), text).expect(name);
-    }
-    lab.esplan(&["lock"]).expect(0);
-    assert_ne!(lab.esapply(&[]).code, 0);
-
-    lab.edit("-XX:+NoSuchOption", "-XX:TieredStopAtLevel=1");
-    lab.esapply(&[]).expect(0);
-    let status = lab.esplan(&["status"]).expect(0).text();
-    assert!(status.contains("green, 3 nodes") && !status.contains("can't be read"), "{status}");
-
-    // The index of the accounts has a copy on every node.
-    lab.edit("on=\"node[1-3]\"", "on=\"node[1-2]\"");
-    lab.esapply(&[]).expect(0);
-    assert_has(&lab.esplan(&["status"]).expect(0).text(), &["green, 2 nodes"]);
-    lab.esplan(&["--detailed-exitcode"]).expect(0);
 }

@@ -2,17 +2,10 @@
 
 use crate::lab::Lab;
 use crate::machines::Machines;
-use crate::{canary, lost, upgrade};
+use crate::{canary, lost};
 
 #[test]
 fn a_run_that_dies_during_its_canary_is_finished_by_the_next() {
     let machines = Machines::up(3, "root", false);
     lost::the_next_run_finishes(canary::converged(Lab::over_ssh("lost-ssh", canary::CLUSTER, machines)));
-}
-
-#[test]
-#[ignore = "seven minutes"]
-fn an_upgrade_under_load() {
-    let machines = Machines::up(3, "root", false);
-    upgrade::upgraded_under_load(&Lab::over_ssh("upgrade-ssh", upgrade::CLUSTER, machines));
 }

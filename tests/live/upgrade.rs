@@ -1,15 +1,16 @@
-//! The JDK, Kafka and Elasticsearch change their versions in one edit while writes go on; then the same with a controller
-//! that is killed again and again.
+//! The JDK, Kafka and Elasticsearch change their versions in one edit over SSH, while writes go on and the controller is
+//! killed again and again.
 
 use crate::lab::{Lab, alive, signal, until};
 use crate::load::Load;
 use crate::look;
+use crate::machines::Machines;
 use std::fs;
 use std::ops::RangeInclusive;
 use std::time::{Duration, Instant};
 
 /// The platform before the upgrade.
-pub const CLUSTER: &str = r#"
+const CLUSTER: &str = r#"
 cluster "{cluster}" {
     user "es_cluster"
     supervisor "supervisord"
@@ -61,24 +62,8 @@ fn settings(lab: &Lab) -> serde_json::Value {
     look::json(&lab.address(1), 9200, "/_cluster/settings?flat_settings=true")
 }
 
-/// The upgrade under load. `ssh` runs it.
-pub fn upgraded_under_load(lab: &Lab) {
-    let valid = lab.esplan(&["validate"]).expect(0);
-    assert!(
-        valid.stderr.contains("warning:"),
-        "a JDK that is proven and not supported is a warning:\n{}",
-        valid.text()
-    );
-    lab.esplan(&["lock"]).expect(0);
-    lab.esapply(&[]).expect(0);
-    let load = Load::start(lab);
-    edit_versions(lab);
-    lab.esplan(&["lock"]).expect(0);
-    let plan = lab.esplan(&["--detailed-exitcode"]).expect(2);
-    assert!(plan.stdout.contains("POINT OF NO RETURN"), "the protocol can't be taken back:\n{}", plan.stdout);
-    assert!(!plan.stdout.contains("does not serve"), "what runs an older version is not broken:\n{}", plan.stdout);
-    let done = lab.esapply(&[]).expect(0);
-    println!("the upgrade took {:.1?}", done.took);
+/// Ends the load, and checks what its watcher saw.
+fn each_restarted_alone_and_once_in_each_phase(load: Load) {
     let (watched, _) = load.finish();
     for service in ["elasticsearch", "kafka", "zookeeper"] {
         let watched = &watched["services"][service];
@@ -89,11 +74,6 @@ pub fn upgraded_under_load(lab: &Lab) {
             assert_eq!(instance["restarts"], phases, "{name} restarts once in each phase: {instance}");
         }
     }
-    for version in look::json(&lab.address(2), 9200, "/_cat/nodes?format=json&h=version").as_array().expect("nodes") {
-        assert_eq!(version["version"], "6.7.0");
-    }
-    brokers_came_in_two_phases(lab, 1..=3);
-    lab.esplan(&["--detailed-exitcode"]).expect(0);
 }
 
 /// The protocol and the version at each start of a broker, in order, from its log.
@@ -146,19 +126,27 @@ const KILLS: &[&str] = &[
 
 #[test]
 #[ignore = "minutes; CI kills controllers while a canary is on trial, and simulated ones in all parts of a run"]
-fn a_controller_that_dies_again_and_again() {
-    let mut lab = Lab::new("crash", CLUSTER);
+fn an_upgrade_under_load_survives_a_controller_that_dies_again_and_again() {
+    let mut lab = Lab::over_ssh("upgrade", CLUSTER, Machines::up(3, "root", false));
+    let valid = lab.esplan(&["validate"]).expect(0);
+    assert!(valid.stderr.contains("warning:"), "this JDK is proven, but not supported:\n{}", valid.text());
     lab.esplan(&["lock"]).expect(0);
     lab.esapply(&[]).expect(0);
     // An operator has set this on purpose.
     let body = r#"{"persistent":{"cluster.routing.rebalance.enable":"replicas"}}"#;
     look::http("PUT", &lab.address(1), 9200, "/_cluster/settings", Some(body)).expect("an answer");
     let kept = settings(&lab);
+    let load = Load::start(&lab);
     edit_versions(&lab);
     lab.esplan(&["lock"]).expect(0);
+    let plan = lab.esplan(&["--detailed-exitcode"]).expect(2).stdout;
+    assert!(plan.contains("POINT OF NO RETURN"), "the protocol can't be taken back:\n{plan}");
+    assert!(!plan.contains("does not serve"), "what runs an older version is not broken:\n{plan}");
 
     kill_controllers(&mut lab, KILLS);
     lab.esapply(&[]).expect(0);
+    each_restarted_alone_and_once_in_each_phase(load);
+    brokers_came_in_two_phases(&lab, 1..=3);
     assert_eq!(settings(&lab), kept, "cluster settings are what they were");
     for host in ["node1", "node2", "node3"] {
         let undo: Vec<_> = fs::read_dir(lab.prefix(host).join("run/undo")).expect("folder").flatten().collect();
@@ -180,19 +168,13 @@ pub fn kill_controllers(lab: &mut Lab, moments: &[&str]) {
     for (round, moment) in moments.iter().enumerate() {
         let begin = Instant::now();
         let mut apply = lab.command("esapply", &["--yes"]).spawn().expect("esapply");
-        let reached = |lab: &Lab| journal_says(lab, moment, apply.id());
-        let mut ended = false;
-        until(&format!("{moment} in the journal, or the end"), Duration::from_mins(10), || {
-            ended = !alive(apply.id());
-            ended || reached(lab)
+        until(&format!("{moment} in the journal"), Duration::from_mins(10), || {
+            assert!(alive(apply.id()), "esapply has ended before {moment}");
+            journal_says(lab, moment, apply.id())
         });
         signal(apply.id(), "KILL");
         apply.wait().expect("gone");
-        println!(
-            "round {round}: killed at {moment} after {:.1?}{}",
-            begin.elapsed(),
-            if ended { ", too late" } else { "" }
-        );
+        println!("round {round}: killed at {moment} after {:.1?}", begin.elapsed());
         lab.move_controller(&format!("controller-{round}"));
     }
 }

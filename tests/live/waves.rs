@@ -20,11 +20,9 @@ hosts {
 roles { {roles} }
 "#;
 
+/// The zone of the controller goes last.
 const KAFKA: &str = r#"
-    kafka "controller" on="node1,node3,node5" {
-        process-roles "controller"; first-id 3001; heap "160m"
-        config { controller.quorum.election.timeout.ms 3000; controller.quorum.fetch.timeout.ms 8000; }
-    }
+    kafka "controller" on="node5" { process-roles "controller"; first-id 3001; heap "160m"; }
     kafka "broker" on="node[1-6]" { process-roles "broker"; heap "250m"; }
 "#;
 
@@ -112,7 +110,7 @@ fn assert_a_canary_and_three_waves(restarts: &Restarts) {
 }
 
 #[test]
-#[ignore = "nine nodes, and two rollouts"]
+#[ignore = "seven nodes, and two rollouts"]
 fn six_brokers_restart_zone_by_zone() {
     let lab = converged("waves-kafka", KAFKA);
     let watched = || Watched { service: "kafka", role: "kafka-broker", port: 9092, ask: "", hosts: 1..=6 };

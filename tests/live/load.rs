@@ -56,14 +56,6 @@ pub struct Watched {
     pub hosts: RangeInclusive<u8>,
 }
 
-/// The services of the platform in `upgrade.rs`.
-const DEMO: &[Watched] = &[
-    Watched { service: "elasticsearch", role: "elasticsearch-hot", port: 9200, ask: "/", hosts: 1..=3 },
-    Watched { service: "elasticsearch", role: "elasticsearch-master", port: 9210, ask: "/", hosts: 1..=3 },
-    Watched { service: "kafka", role: "kafka", port: 9092, ask: "", hosts: 1..=3 },
-    Watched { service: "zookeeper", role: "zookeeper", port: 2181, ask: "!srvr!Mode", hosts: 1..=3 },
-];
-
 /// How much load there is, and how much of it must succeed. A writer that stops must be found, and a busy machine must not
 /// fail the test.
 #[derive(Clone, Copy)]
@@ -92,12 +84,7 @@ pub struct Load {
 }
 
 impl Load {
-    /// Starts both on that platform; returns when both services have acknowledged a write.
-    pub fn start(lab: &Lab) -> Self {
-        Self::on(lab, 1..=3, DEMO)
-    }
-
-    /// The same for a platform that leaves two processors little time: ten writes a second to each service, and two looks.
+    /// Like [`Self::on`], for a platform that leaves two processors little time: ten writes and two looks a second.
     pub fn light(lab: &Lab, hosts: RangeInclusive<u8>, all: &[Watched]) -> Self {
         Self::with(lab, hosts, all, LIGHT, None)
     }
@@ -108,7 +95,7 @@ impl Load {
     }
 
     /// Writes to Elasticsearch (port 9200) and Kafka (port 9092) on some hosts, as far as one of them is watched, and watches
-    /// others, or the same.
+    /// others, or the same. Returns when each service has acknowledged a write.
     pub fn on(lab: &Lab, hosts: RangeInclusive<u8>, all: &[Watched]) -> Self {
         Self::with(lab, hosts, all, FULL, None)
     }

@@ -2,7 +2,7 @@
 //! killed again and again.
 
 use crate::lab::{Lab, alive, signal, until};
-use crate::load::Load;
+use crate::load::{Load, Watched};
 use crate::look;
 use crate::machines::Machines;
 use std::fs;
@@ -51,6 +51,13 @@ roles {
 }
 "#;
 
+const WATCHED: &[Watched] = &[
+    Watched { service: "elasticsearch", role: "elasticsearch-hot", port: 9200, ask: "/", hosts: 1..=3 },
+    Watched { service: "elasticsearch", role: "elasticsearch-master", port: 9210, ask: "/", hosts: 1..=3 },
+    Watched { service: "kafka", role: "kafka", port: 9092, ask: "", hosts: 1..=3 },
+    Watched { service: "zookeeper", role: "zookeeper", port: 2181, ask: "!srvr!Mode", hosts: 1..=3 },
+];
+
 fn edit_versions(lab: &Lab) {
     lab.edit("jdk \"11.0.9\"", "jdk \"11.0.13\"");
     lab.edit("kafka \"1.1.0\"", "kafka \"2.1.1\"");
@@ -62,17 +69,12 @@ fn settings(lab: &Lab) -> serde_json::Value {
     look::json(&lab.address(1), 9200, "/_cluster/settings?flat_settings=true")
 }
 
-/// Ends the load, and checks what its watcher saw.
-fn each_restarted_alone_and_once_in_each_phase(load: Load) {
+/// Ends the load. `one_edit` counts the restarts: here a broker that a lost run has stopped may start at its earlier phase.
+fn one_was_down_at_a_time(load: Load) {
     let (watched, _) = load.finish();
     for service in ["elasticsearch", "kafka", "zookeeper"] {
         let watched = &watched["services"][service];
-        assert_eq!(watched["most_down_at_once"], 1, "at most one of {service} is down at once: {watched}");
-        for (name, instance) in watched["by_instance"].as_object().expect("instances") {
-            // First the binaries with the old protocol, then the protocol.
-            let phases = if service == "kafka" { 2 } else { 1 };
-            assert_eq!(instance["restarts"], phases, "{name} restarts once in each phase: {instance}");
-        }
+        assert_eq!(watched["most_down_at_once"], 1, "{service}: {watched}");
     }
 }
 
@@ -136,7 +138,7 @@ fn an_upgrade_under_load_survives_a_controller_that_dies_again_and_again() {
     let body = r#"{"persistent":{"cluster.routing.rebalance.enable":"replicas"}}"#;
     look::http("PUT", &lab.address(1), 9200, "/_cluster/settings", Some(body)).expect("an answer");
     let kept = settings(&lab);
-    let load = Load::start(&lab);
+    let load = Load::light(&lab, 1..=3, WATCHED);
     edit_versions(&lab);
     lab.esplan(&["lock"]).expect(0);
     let plan = lab.esplan(&["--detailed-exitcode"]).expect(2).stdout;
@@ -145,7 +147,7 @@ fn an_upgrade_under_load_survives_a_controller_that_dies_again_and_again() {
 
     kill_controllers(&mut lab, KILLS);
     lab.esapply(&[]).expect(0);
-    each_restarted_alone_and_once_in_each_phase(load);
+    one_was_down_at_a_time(load);
     brokers_came_in_two_phases(&lab, 1..=3);
     assert_eq!(settings(&lab), kept, "cluster settings are what they were");
     for host in ["node1", "node2", "node3"] {

@@ -73,7 +73,7 @@ impl Fingerprint {
     }
 
     /// What has changed on the host, in words. The processes of the `repaired` roles do not matter: they may start and
-    /// end every few seconds, and the plan stops them in any case.
+    /// end every few seconds, and the plan stops them in any case. Nor do the temporary files of those starts.
     fn changed(&self, host: &HostObservation, repaired: &BTreeSet<&RoleId>) -> Vec<String> {
         let now = match self.of {
             Reliance::Whole => Self::whole(host),
@@ -82,10 +82,7 @@ impl Fingerprint {
         if now.digest == self.digest {
             return Vec::new();
         }
-        let matters = |name: &&String| {
-            let role = name.strip_prefix(PROCESS);
-            !role.is_some_and(|role| repaired.iter().any(|repaired| repaired.as_str() == role))
-        };
+        let matters = |name: &&String| !repaired.iter().any(|role| changes_in_crash_loop(name, role));
         let names: BTreeSet<&String> = self.facts.keys().chain(now.facts.keys()).collect();
         let said = |name: &&String| {
             let how = match (self.facts.get(*name), now.facts.get(*name)) {
@@ -103,6 +100,14 @@ impl Fingerprint {
         }
         differ.iter().filter_map(said).collect()
     }
+}
+
+/// Whether a fact is about the process of a role, or about a temporary file beside its configuration. OpenSearch and
+/// Elasticsearch write their keystore through such a file.
+fn changes_in_crash_loop(fact: &str, role: &RoleId) -> bool {
+    let own_file = fact.strip_prefix(&format!("file conf/{role}/current/"));
+    let is_temporary = |file: &str| file.rsplit_once('.').is_some_and(|(_, ending)| ending == "tmp");
+    fact.strip_prefix(PROCESS) == Some(role.as_str()) || own_file.is_some_and(is_temporary)
 }
 
 /// A fact that has changed, in words.

@@ -105,6 +105,26 @@ fn a_process_that_is_repaired_may_end_and_start_again() {
 }
 
 #[test]
+fn only_a_process_that_is_repaired_may_write_a_temporary_file() {
+    let (declared, mut now, _) = view_changes();
+    not_ready(&mut now, "view@node1");
+    let plan = default_plan(&declared, &now);
+    for instance in ["view@node1", "view@node2"] {
+        for file in ["keys.tmp", "extra.conf"] {
+            of(&mut now, instance).files.insert(file.to_owned(), file_of(b"more"));
+        }
+    }
+    assert_eq!(
+        lines(plan.stale(&now).as_ref()),
+        [
+            "node1: conf/view/current/extra.conf is new",
+            "node2: conf/view/current/extra.conf is new",
+            "node2: conf/view/current/keys.tmp is new"
+        ]
+    );
+}
+
+#[test]
 fn the_check_finds_a_missing_fingerprint_of_a_changed_host() {
     let (declared, now, mut plan) = view_changes();
     assert_eq!(crate::check::check(&plan, &declared, &now), vec![]);

@@ -109,6 +109,12 @@ impl InstanceRoll<'_> {
             if self.is_unchecked_repair(action) {
                 self.do_action(&Action::CheckSafe, disturbed).await?;
             }
+            if matches!(action, Action::Switch { .. })
+                && let Err(trouble) = self.end_crash_loop().await
+            {
+                let stop = Action::Stop { within: self.instance.process.stop_within };
+                return Err(self.action_failed(&stop, disturbed, trouble).await);
+            }
             disturbed |= commits(action);
             self.do_action(action, disturbed).await?;
             if action.is_stop() && self.hands_over() {
@@ -174,8 +180,7 @@ impl InstanceRoll<'_> {
             Action::Switch { to, .. } => {
                 run.operate(&Op::Switch { host, instance, to: *to }).await?;
                 run.switched(&self.instance.id, *to);
-                self.release_rollback(*to).await?;
-                self.check_not_restarted().await
+                self.release_rollback(*to).await
             }
             Action::Start { first } => self.start(*first).await,
             Action::Reload => run.operate(&Op::Reload { host, instance }).await,

@@ -73,7 +73,7 @@ impl Fingerprint {
     }
 
     /// What has changed on the host, in words. The processes of the `repaired` roles do not matter: they may start and
-    /// end every few seconds, and the plan stops them in any case. Nor do the temporary files of those starts.
+    /// end every few seconds, and the plan stops them in any case. Their temporary files do not matter either.
     fn changed(&self, host: &HostObservation, repaired: &BTreeSet<&RoleId>) -> Vec<String> {
         let now = match self.of {
             Reliance::Whole => Self::whole(host),

@@ -74,7 +74,13 @@ impl SimHost {
             let world = world.settled();
             let (stop, stuck) = (world.behaviour.stop, world.faults.stuck.contains(&instance.id));
             let supervisor = world.hosts.get(&self.name).and_then(|machine| machine.supervisor);
-            let Some(process) = world.process(&instance.id) else { return Ok(()) };
+            let Some(process) = world.process(&instance.id) else {
+                let machine = world.hosts.get_mut(&self.name);
+                if let Some(ended) = machine.and_then(|machine| machine.instances.get_mut(instance.id.role.as_str())) {
+                    ended.dead = None;
+                }
+                return Ok(());
+            };
             if supervised && process.parent != INIT && supervisor != Some(process.parent) {
                 return Err(self.error(FailureKind::Stop, format!("{} is not under this supervisor", instance.id.role)));
             }

@@ -1,7 +1,9 @@
 //! Services that are down or have never worked: a correct file brings them up without a step by hand.
 
 use crate::platform::declare::declare;
-use crate::platform::drive::{Applied, How, converge, converged, left_to_do, paused, settle, with_faults};
+use crate::platform::drive::{
+    Applied, How, apply_plan, converge, converged, left_to_do, observe, paused, plan_of, settle, with_faults,
+};
 use crate::platform::spec::{Change, Spec, example, spec};
 use crate::platform::watch::Watch;
 use crate::random::{cases, interrupted_operations};
@@ -259,6 +261,37 @@ fn instances_that_recover_before_their_repair_keep_the_budget() {
     });
 }
 
+/// Corrects an instance that has died. Its supervisor starts it after this operation of the run, unless it was stopped or
+/// switched by then. Returns how the run ended.
+async fn correct_crash_loop(converged: &SimCluster, correct: &Platform, restart_after: usize) -> RunEnd {
+    let (cluster, how) = (converged.fork(), How::default());
+    let looping = correct.declared.values().next().expect("an instance");
+    let (host, role) = (&looping.id.host, looping.id.role.as_str());
+    let simulated = || cluster.machine(host).expect("a host").instances[role].clone();
+    let earlier = simulated();
+    cluster.kill(&looping.id);
+    let inventory = observe(&cluster, correct).await;
+    with_faults(&cluster, Faults::default());
+    let supervisor = async {
+        while cluster.operations() <= restart_after {
+            tokio::time::sleep(Duration::from_millis(1)).await;
+        }
+        if simulated().dead.is_some() && simulated().current == earlier.current {
+            cluster.by_hand(host, |machine| machine.instances.get_mut(role).expect(role).process = earlier.process);
+        }
+        std::future::pending().await
+    };
+    let run = apply_plan(&cluster, correct, &inventory, plan_of(correct, &inventory).0, &how);
+    let applied: Applied = tokio::select! { biased; applied = run => applied, never = supervisor => never };
+    if matches!(applied.end(), RunEnd::Stale { .. }) {
+        assert_eq!(simulated().current, earlier.current, "a stale plan switches nothing");
+        converge(&cluster, correct, &how).await.assert_done();
+    }
+    let process = simulated().process.expect("a process");
+    assert_eq!(process.content, looping.content_generation, "after {restart_after}: {}", applied.report());
+    applied.end().clone()
+}
+
 /// The plan sees a crash loop between two starts, and so has no stop.
 #[test]
 fn a_process_that_the_supervisor_starts_before_the_switch_is_not_taken_for_the_corrected_one() {
@@ -266,24 +299,11 @@ fn a_process_that_the_supervisor_starts_before_the_switch_is_not_taken_for_the_c
         let (cluster, _) = converged(&two_tiers(), Behaviour::default(), 1).await;
         let correct = declare(&two_tiers().changed(Change::Conf(0, 0)));
         cluster.declare(&correct);
-        let looping = correct.declared.values().next().expect("an instance");
-        let (host, role) = (&looping.id.host, looping.id.role.as_str());
-        let simulated = || cluster.machine(host).expect("a host").instances[role].clone();
-        let earlier_process = simulated().process;
-        cluster.kill(&looping.id);
-        let supervisor = async {
-            while simulated().generation(&looping.content_generation).is_none() {
-                tokio::time::sleep(Duration::from_millis(1)).await;
-            }
-            cluster.by_hand(host, |machine| machine.instances.get_mut(role).expect(role).process = earlier_process);
-        };
-        let how = How::default();
-        let (applied, ()) = tokio::join!(converge(&cluster, &correct, &how), supervisor);
-        let why = format!("{} was started again since the plan was made", looping.id);
-        assert_eq!(*applied.end(), RunEnd::Stale { why }, "{}", applied.report());
-
-        converge(&cluster, &correct, &how).await.assert_done();
-        assert_eq!(simulated().process.expect("a process").content, looping.content_generation);
+        let mut restart_after = 0;
+        while correct_crash_loop(&cluster, &correct, restart_after).await != RunEnd::Done {
+            restart_after += 1;
+        }
+        assert!(restart_after > 0, "the supervisor was never in time");
     });
 }
 

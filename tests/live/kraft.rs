@@ -112,6 +112,7 @@ fn a_lost_disk_is_filled_again(lab: &Lab) {
     lab.run("esapply", &["stop", "kafka@node1", "--yes"]).expect(0);
     lose_disk(lab, "node1", "kafka");
     lab.run("esapply", &["start", "kafka@node1", "--yes"]).expect(0);
+    lab.esplan(&["--detailed-exitcode"]).expect(0);
 }
 
 fn a_dynamic_setting_needs_no_restart(lab: &Lab) {

@@ -166,8 +166,7 @@ fn texts() -> Vec<String> {
     ];
     let text = proptest::collection::vec(piece, 1..7).prop_map(|pieces| pieces.concat());
     let random = (0..RANDOM_TEXTS).map(|_| text.new_tree(&mut runner).expect("a text").current());
-    let unusual = SIGNS.iter().map(|sign| (*sign).to_owned()).chain(random);
-    USUAL.iter().map(|text| (*text).to_owned()).chain(tried_cases(unusual)).collect()
+    USUAL.iter().chain(SIGNS).map(|text| (*text).to_owned()).chain(tried_cases(random)).collect()
 }
 
 fn in_kdl(text: &str) -> String {

@@ -42,7 +42,7 @@ fn handshake(lab: &Lab, port: u16) -> String {
 
 #[test]
 #[ignore = "four minutes"]
-fn opensearch_is_secured_from_its_first_start_and_a_node_leaves() {
+fn a_failed_first_start_with_security_is_corrected_and_a_node_leaves() {
     let lab = Lab::new("search-security", &CLUSTER.replace("roles {", SECRETS));
     let authority = ca("search");
     certify(&lab, &authority, vec!["search".to_owned()], "node");

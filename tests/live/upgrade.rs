@@ -69,12 +69,16 @@ fn settings(lab: &Lab) -> serde_json::Value {
     look::json(&lab.address(1), 9200, "/_cluster/settings?flat_settings=true")
 }
 
-/// Ends the load. `one_edit` counts the restarts: here a broker that a lost run has stopped may start at its earlier phase.
-fn one_was_down_at_a_time(load: Load) {
+/// Ends the load, and checks what its watcher saw. Brokers have two phases, and one that a lost run has stopped first
+/// starts at its earlier phase.
+fn each_restarted_alone(load: Load) {
     let (watched, _) = load.finish();
-    for service in ["elasticsearch", "kafka", "zookeeper"] {
+    for (service, restarts) in [("elasticsearch", 1..=1), ("kafka", 2..=4), ("zookeeper", 1..=1)] {
         let watched = &watched["services"][service];
         assert_eq!(watched["most_down_at_once"], 1, "{service}: {watched}");
+        for (name, instance) in watched["by_instance"].as_object().expect("instances") {
+            assert!(restarts.contains(&instance["restarts"].as_u64().expect("a number")), "{name}: {instance}");
+        }
     }
 }
 
@@ -147,7 +151,7 @@ fn an_upgrade_under_load_survives_a_controller_that_dies_again_and_again() {
 
     kill_controllers(&mut lab, KILLS);
     lab.esapply(&[]).expect(0);
-    one_was_down_at_a_time(load);
+    each_restarted_alone(load);
     brokers_came_in_two_phases(&lab, 1..=3);
     assert_eq!(settings(&lab), kept, "cluster settings are what they were");
     for host in ["node1", "node2", "node3"] {

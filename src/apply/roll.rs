@@ -67,7 +67,7 @@ impl Run<'_> {
         match prepared.await {
             Ok(instance) => {
                 self.note_unhealthy(roll).await;
-                InstanceRoll { run: self, step, roll, instance, wave }.do_all_actions().await
+                Box::pin(InstanceRoll { run: self, step, roll, instance, wave }.do_all_actions()).await
             }
             Err(trouble) => {
                 let subject = EventSubject::Instance(roll.instance.clone());

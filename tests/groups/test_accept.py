@@ -26,9 +26,9 @@ FILES = {
     "tests/live/pages.rs": 'pub fn page() { root.join("docs/zones.md"); }',
     "tests/live/backup.rs": "use crate::lab::Lab;\n/// See `docs/backup.md`.\n#[test]\nfn restores() {}",
     "tests/live/by_the_book.rs": "use crate::{lab, pages::page};\n#[test]\nfn follows() {}",
-    "tests/live/leaving.rs": '#[test]\n#[ignore = "long"]\nfn leg_1() {}\n#[test]\nfn leg_2() {}',
+    "tests/live/renewal.rs": '#[test]\n#[ignore = "long"]\nfn leg_1() {}\n#[test]\nfn leg_2() {}',
 }
-GROUPS = ["unit", "it-crashes", "it-properties", "it-rest", "backup", "by_the_book", "leaving::leg_1", "leaving::leg_2"]
+GROUPS = ["unit", "it-crashes", "it-properties", "it-rest", "backup", "by_the_book", "renewal::leg_1", "renewal::leg_2"]
 
 
 def wait_for(condition):
@@ -104,7 +104,7 @@ class AcceptTest(unittest.TestCase):
     def test_a_failure_ends_no_run_and_stays_due(self):
         self.accept()
         self.let("it-rest", "echo the cause; exit 1")
-        self.assertEqual(self.accept("it", "leaving", code=1), GROUPS[1:4] + GROUPS[6:])
+        self.assertEqual(self.accept("it", "renewal", code=1), GROUPS[1:4] + GROUPS[6:])
         self.assertIn("the cause", self.printed)
         self.accept("--list", code=1)
         self.assertRegex(self.printed, r"FAILED .* it-rest")

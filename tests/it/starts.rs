@@ -262,8 +262,8 @@ fn instances_that_recover_before_their_repair_keep_the_budget() {
 }
 
 /// Corrects an instance that has died. Its supervisor starts it after this operation of the run, unless it was stopped or
-/// switched by then. Returns how the run ended.
-async fn correct_crash_loop(converged: &SimCluster, correct: &Platform, restart_after: usize) -> RunEnd {
+/// switched by then. Returns whether the plan became stale.
+async fn correct_crash_loop(converged: &SimCluster, correct: &Platform, restart_after: usize) -> bool {
     let (cluster, how) = (converged.fork(), How::default());
     let looping = correct.declared.values().next().expect("an instance");
     let (host, role) = (&looping.id.host, looping.id.role.as_str());
@@ -283,13 +283,16 @@ async fn correct_crash_loop(converged: &SimCluster, correct: &Platform, restart_
     };
     let run = apply_plan(&cluster, correct, &inventory, plan_of(correct, &inventory).0, &how);
     let applied: Applied = tokio::select! { biased; applied = run => applied, never = supervisor => never };
-    if matches!(applied.end(), RunEnd::Stale { .. }) {
+    let is_stale = matches!(applied.end(), RunEnd::Stale { .. });
+    if is_stale {
         assert_eq!(simulated().current, earlier.current, "a stale plan switches nothing");
         converge(&cluster, correct, &how).await.assert_done();
+    } else {
+        applied.assert_done();
     }
     let process = simulated().process.expect("a process");
     assert_eq!(process.content, looping.content_generation, "after {restart_after}: {}", applied.report());
-    applied.end().clone()
+    is_stale
 }
 
 /// The plan sees a crash loop between two starts, and so has no stop.
@@ -300,8 +303,9 @@ fn a_process_that_the_supervisor_starts_before_the_switch_is_not_taken_for_the_c
         let correct = declare(&two_tiers().changed(Change::Conf(0, 0)));
         cluster.declare(&correct);
         let mut restart_after = 0;
-        while correct_crash_loop(&cluster, &correct, restart_after).await != RunEnd::Done {
+        while correct_crash_loop(&cluster, &correct, restart_after).await {
             restart_after += 1;
+            assert!(restart_after < 200, "the plan is stale, however late the supervisor is");
         }
         assert!(restart_after > 0, "the supervisor was never in time");
     });

@@ -79,6 +79,19 @@ impl Places {
         Self::new(&OLDER, "zookeeper")
     }
 
+    /// Those of [`crate::reference::small`].
+    pub fn small() -> Self {
+        let mut places = Self::older();
+        for (role, hosts) in &mut places.roles {
+            *hosts = match *role {
+                "zookeeper" | "kafka" | "elasticsearch-hot" => vec![1, 2, 3],
+                "elasticsearch-warm" => vec![2, 3],
+                _ => vec![3],
+            };
+        }
+        places
+    }
+
     fn new(software: &'static Software, coordinator: &'static str) -> Self {
         let mut roles: BTreeMap<_, _> = COMMON.iter().map(|(role, hosts)| (*role, hosts.to_vec())).collect();
         roles.extend(software.search.map(|role| (role, vec![1, 2, 3, 4])));

@@ -6,42 +6,29 @@ use crate::lab::{Lab, alive};
 use crate::load::{Load, Watched};
 use crate::look;
 use crate::masters;
-use crate::reference::{few_shards, lines_are_found, nothing_to_do, older};
-use crate::saved::{resume, save};
+use crate::reference::{few_shards, lines_are_found, nothing_to_do, small};
 use std::path::{Path, PathBuf};
 
 /// The edits that add a host.
 const WIDER: &[(&str, &str)] = &[
-    ("\"node[1-4]\" address=", "\"node[1-5]\" address="),
-    (".[1-4]\" transport=", ".[1-5]\" transport="),
-    ("zookeeper on=\"node[1-3]\"", "zookeeper on=\"node[1-3] node5\""),
-    ("kafka on=\"node[1-4]\"", "kafka on=\"node[1-5]\""),
-    ("elasticsearch \"hot\" on=\"node[1-4]\"", "elasticsearch \"hot\" on=\"node[1-5]\""),
-    ("on \"node[1-3]\" { node-roles", "on \"node[1-3] node5\" { node-roles"),
-    ("elasticsearch \"warm\" on=\"node[1-4]\"", "elasticsearch \"warm\" on=\"node[1-5]\""),
-    ("kibana on=\"node[1-2]\"", "kibana on=\"node[1-2] node5\""),
-    ("redis on=\"node[1-2]\"", "redis on=\"node[1-2] node5\""),
-    ("nginx on=\"node[1-2]\"", "nginx on=\"node[1-2] node5\""),
-    ("filebeat on=\"node[1-4]\"", "filebeat on=\"node[1-5]\""),
-    ("sdc on=\"node[3-4]\"", "sdc on=\"node[3-5]\""),
-    ("metricbeat on=\"node[1-4]\"", "metricbeat on=\"node[1-5]\""),
-    ("heartbeat on=\"node4\"", "heartbeat on=\"node[4-5]\""),
-    ("packetbeat on=\"node4\"", "packetbeat on=\"node[4-5]\""),
-    ("elastalert on=\"node3\"", "elastalert on=\"node5\""),
-    ("elastalert-server on=\"node4\"", "elastalert-server on=\"node5\""),
-    ("curator \"logs\" on=\"node2\"", "curator \"logs\" on=\"node2 node5\""),
+    ("[1-3]", "[1-4]"),
+    ("[2-3]", "[2-4]"),
+    ("elastalert on=\"node3\"", "elastalert on=\"node4\""),
+    ("elastalert-server on=\"node3\"", "elastalert-server on=\"node4\""),
+    ("on=\"node3\"", "on=\"node[3-4]\""),
 ];
 
 /// Roles with a single instance, as the file declares them then.
-const SINGLE: &str = r#"    elastalert on="node5" { rules "rules/"; run-every "10s"; }
-    elastalert-server on="node5" { rules "alerts/"; index "elastalert_server"; }
+const SINGLE: &str = r#"    elastalert on="node4" { rules "rules/"; run-every "10s"; }
+    elastalert-server on="node4" { rules "alerts/"; index "elastalert_server"; }
 "#;
 
 /// The edits that remove another host.
 const NARROWER: &[(&str, &str)] = &[
-    ("\"node[1-3] node5\"", "\"node[1-2] node5\""),
-    ("on=\"node[1-5]\"", "on=\"node[1-2] node[4-5]\""),
-    ("sdc on=\"node[3-5]\"", "sdc on=\"node[4-5]\""),
+    ("on=\"node[1-4]\"", "on=\"node[1-2] node4\""),
+    ("on \"node[1-4]\"", "on \"node[1-2] node4\""),
+    ("node[2-4]", "node2 node4"),
+    ("node[3-4]", "node4"),
 ];
 
 /// Instances that stay all the time, and are watched from outside.
@@ -49,7 +36,7 @@ const STAYS: &[Watched] = &[
     Watched { service: "zookeeper", role: "zookeeper", port: 2181, ask: "!srvr!Mode", hosts: 1..=2 },
     Watched { service: "kafka", role: "kafka", port: 9092, ask: "", hosts: 1..=2 },
     Watched { service: "elasticsearch", role: "elasticsearch-hot", port: 9200, ask: "/", hosts: 1..=2 },
-    Watched { service: "elasticsearch", role: "elasticsearch-warm", port: 9201, ask: "/", hosts: 1..=2 },
+    Watched { service: "elasticsearch", role: "elasticsearch-warm", port: 9201, ask: "/", hosts: 2..=2 },
 ];
 
 /// The data folder of a role on a host.
@@ -75,7 +62,7 @@ fn partitions(data: &Path) -> Vec<String> {
 /// Makes a change under load. No shard or partition is without a copy, at most one host is away, and there are four masters at
 /// some time, of which half could never elect one.
 fn under_load(lab: &Lab, change: impl FnOnce()) {
-    let load = Load::light(lab, 1..=5, STAYS);
+    let load = Load::light(lab, 1..=4, STAYS);
     let copies = load.copies();
     let masters = masters::watch(lab);
     change();
@@ -89,21 +76,13 @@ fn under_load(lab: &Lab, change: impl FnOnce()) {
 
 #[test]
 #[ignore = "the whole platform takes minutes: `./test accept`"]
-fn leg_1_a_host_is_added_under_load() {
-    let lab = crate::reference::lab("leaving", &older());
+fn a_host_is_added_and_another_one_is_removed_under_load() {
+    let lab = crate::reference::lab("leaving", &small());
+    let (wider, narrower) = (Places::small().with(4), Places::small().with(4).without(3));
     lab.esplan(&["lock"]).expect(0);
     lab.esapply(&[]).expect(0);
     few_shards(&lab);
-    under_load(&lab, || joins(&lab, &Places::older().with(5)));
-    save(&lab, "leaving-leg-1");
-}
-
-#[test]
-#[ignore = "the whole platform takes minutes: `./test accept`"]
-fn leg_2_another_host_is_removed_under_load() {
-    let lab = resume("leaving-leg-1", leg_1_a_host_is_added_under_load);
-    let (wider, narrower) = (Places::older().with(5), Places::older().with(5).without(3));
-    nothing_to_do(&lab, &wider);
+    under_load(&lab, || joins(&lab, &wider));
     under_load(&lab, || leaves(&lab, &wider));
     holds_nothing(&lab, &wider);
     clients::every_service(&lab, &narrower);
@@ -135,8 +114,8 @@ fn joins(lab: &Lab, wider: &Places) {
     clients::every_beat(lab, wider);
     // A new broker gets no partitions by itself.
     lab.run("esapply", &["run", "spread", "--yes"]).expect(0);
-    assert_ne!(partitions(&data(lab, "node5", "kafka")), [""; 0], "the new broker has its share");
-    lines_are_found(lab, "calm", &[5]);
+    assert_ne!(partitions(&data(lab, "node4", "kafka")), [""; 0], "the new broker has its share");
+    lines_are_found(lab, "calm", &[4]);
     nothing_to_do(lab, wider);
 }
 

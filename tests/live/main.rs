@@ -78,7 +78,6 @@ mod recover;
 mod reference;
 mod reindex;
 mod renewal;
-mod renewal_to_current;
 mod restarts;
 mod retention;
 mod road;

@@ -9,8 +9,8 @@ use brokers::{BrokerClient, SeenPartition, copies_on, new_copies};
 use std::fs;
 use std::time::Duration;
 
-/// The copies on the broker that leaves.
-const COPIES: usize = 3000;
+/// The copies on the broker that leaves: more than the 1,000 that the answer of a probe lists.
+const COPIES: usize = 1200;
 
 const CLUSTER: &str = r#"
 cluster "{cluster}" { user "es_cluster"; supervisor "supervisord"; }
@@ -71,7 +71,7 @@ fn lose_host(lab: &Lab, number: i32, role: &str) {
 }
 
 #[test]
-#[ignore = "thousands of partitions move twice, and an upgrade follows"]
+#[ignore = "1,200 partitions move twice, and an upgrade follows"]
 fn a_broker_joins_and_leaves_under_a_writer_while_esapply_is_killed() {
     let (heap, partitions) = (256 + COPIES / 8, COPIES * 4 / 3);
     let settings = format!("heap \"{heap}m\"; metadata \"kraft\"; topic \"bulk\" partitions={partitions}");

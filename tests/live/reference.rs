@@ -24,6 +24,25 @@ pub fn older() -> String {
     in_lab(include_str!("../../fixtures/platform/older.kdl"))
 }
 
+/// The older platform with as few instances as its rollouts need. The stores have three hosts, and the warm nodes two. `node3`
+/// has every role, and is the only host of the others.
+pub fn small() -> String {
+    const EDITS: &[(&str, &str)] = &[
+        ("\"warm\" on=\"node[1-4]\"", "\"warm\" on=\"node[2-3]\""),
+        ("beat on=\"node[1-4]\"", "beat on=\"node3\""),
+        ("[1-4]", "[1-3]"),
+        ("on=\"node[1-2]\"", "on=\"node3\""),
+        ("on=\"node[3-4]\"", "on=\"node3\""),
+        ("on=\"node2\"", "on=\"node3\""),
+        ("on=\"node4\"", "on=\"node3\""),
+        ("soak=\"5s\"", "soak=\"1s\""),
+    ];
+    EDITS.iter().fold(older(), |text, (from, to)| {
+        assert!(text.contains(from), "{from:?} is not in\n{text}");
+        text.replace(from, to)
+    })
+}
+
 fn in_lab(text: &str) -> String {
     text.replace("127.0.78.", "{network}.").replace("cluster \"platform\"", "cluster \"{cluster}\"")
 }

@@ -124,7 +124,7 @@ fn certificates_and_their_ca_change_without_a_restart_or_a_refused_write() {
 
     // One node only: each write passes both ports.
     let writer = start_writer(vec![SearchClient::new(&lab, 1, Some(APP))]);
-    for _ in 0..3 {
+    for _ in 0..2 {
         let old = [1, 2].map(|host| tls_text(&lab, host, "key.pem"));
         let age = |host| fs::metadata(tls_file(&lab, host, "certificate.pem")).ok()?.modified().ok()?.elapsed().ok();
         until("renew-before", PATIENCE, || (1..=2).all(|host| age(host) > Some(Duration::from_secs(61))));

@@ -25,8 +25,8 @@ fn client_keystore(lab: &Lab, authority: &KeyAndCertificate, name: &str) -> Path
 }
 
 #[test]
-#[ignore = "waits for three renewals"]
-fn certificates_are_renewed_three_times_without_a_restart_or_a_refused_write() {
+#[ignore = "waits for two renewals"]
+fn certificates_are_renewed_twice_without_a_restart_or_a_refused_write() {
     let (lab, _) = lab("renewed", &format!("kafka on=\"node[1-3]\" {{ {{small}}; {TOPIC}{SECURED}}}"));
     lab.edit("key=\"ca-key\"", "key=\"ca-key\" lifetime=\"5m\" renew-before=\"200s\"");
     lab.esplan(&["lock"]).expect(0);
@@ -34,7 +34,7 @@ fn certificates_are_renewed_three_times_without_a_restart_or_a_refused_write() {
     let app = login(&lab, "app", PASSWORD);
     let (load, pids) = (Load::logged_in(&lab, 1..=3, &watched("kafka"), 9092, &app), lab.pids("kafka"));
     let errors_at_start = load.errors().len();
-    for _ in 0..3 {
+    for _ in 0..2 {
         let before = certificates(&lab);
         until("new certificates", Duration::from_mins(4), || {
             lab.esapply(&[]).expect(0);

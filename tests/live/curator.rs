@@ -37,6 +37,7 @@ fn create(lab: &Lab, index: &str) {
 }
 
 #[test]
+#[ignore = "starts Elasticsearch; CI runs the jobs of `scheduler` and `story`"]
 fn an_old_index_is_shown_and_deleted_by_a_job() {
     let lab = Lab::new("curator", CLUSTER);
     lab.esplan(&["lock"]).expect(0);

@@ -2,7 +2,7 @@
 //! own classes read both files: each setting has the same value in them, or a TODO. No service starts.
 
 use crate::by_hand::ByHand;
-use crate::lab::Lab;
+use crate::lab::{Lab, tried_cases};
 use es_cluster::cli::files::DiskFiles;
 use es_cluster::config::KnownModules;
 use es_cluster::desired::{FilePlace, without_refusals};
@@ -256,7 +256,6 @@ fn is_same(keys: &str, old: &JudgedValue, new: &JudgedValue) -> bool {
 }
 
 #[test]
-#[ignore = "fetches three versions of Kafka; ./test accept judged"]
 fn an_imported_file_keeps_its_effective_settings_or_has_a_todo_for_them() {
     let lab = Lab::new("judged", SOFTWARE).with_usual_modules();
     lab.esplan(&["lock"]).expect(0);
@@ -266,7 +265,7 @@ fn an_imported_file_keeps_its_effective_settings_or_has_a_todo_for_them() {
     let software: BTreeSet<&str> = samples.iter().map(|sample| sample.software.as_str()).collect();
     let unpacked = ByHand::new(&lab, &software.into_iter().collect::<Vec<_>>());
     let modules = KnownModules::read(&DiskFiles, &format!("{}/modules", env!("CARGO_MANIFEST_DIR")));
-    let trials: Vec<Trial> = samples.into_iter().map(|sample| Trial::of(sample, &lab, &modules)).collect();
+    let trials: Vec<Trial> = tried_cases(samples).map(|sample| Trial::of(sample, &lab, &modules)).collect();
     let files = judge(&trials, &unpacked.folder);
 
     let (mut same, mut with_todo, mut faults) = (0, BTreeMap::<&str, usize>::new(), Vec::new());

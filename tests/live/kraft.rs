@@ -37,13 +37,6 @@ pub fn lose_disk(lab: &Lab, host: &str, role: &str) {
     }
 }
 
-fn converged_at_3_9(name: &str) -> Lab {
-    let lab = Lab::new(name, CLUSTER);
-    lab.esplan(&["lock"]).expect(0);
-    lab.esapply(&[]).expect(0);
-    lab
-}
-
 /// Ends the load, and checks what its watcher saw of an upgrade.
 fn each_restarted_once_and_alone(load: Load) {
     let (watched, _) = load.finish();
@@ -69,28 +62,18 @@ fn finalize(lab: &Lab) {
 
 /// Each broker restarts once, never beside another, and every acknowledged message is there afterwards.
 #[test]
-fn brokers_go_from_3_9_to_4_under_a_writer() {
-    let lab = converged_at_3_9("kraft-upgrade");
-    let load = Load::light(&lab, 1..=3, &watched("kafka"));
-    lab.edit("kafka \"3.9.2\"", "kafka \"4.4.0\"");
-    lab.esplan(&["lock"]).expect(0);
-    lab.esapply(&[]).expect(0);
-    each_restarted_once_and_alone(load);
-    assert_runs(&lab, "4.4.0");
-    finalize(&lab);
-    lab.esplan(&["--detailed-exitcode"]).expect(0);
-}
-
-#[test]
 #[ignore = "four starts of each broker"]
 fn an_upgrade_survives_ten_controllers_and_can_go_back_until_it_is_finalized() {
-    let mut lab = converged_at_3_9("kraft");
+    let mut lab = Lab::new("kraft", CLUSTER);
+    lab.esplan(&["lock"]).expect(0);
+    lab.esapply(&[]).expect(0);
     let load = Load::light(&lab, 1..=3, &watched("kafka"));
     lab.edit("kafka \"3.9.2\"", "kafka \"4.4.0\"");
     lab.esplan(&["lock"]).expect(0);
     kill_controllers(&mut lab, KILLS);
     lab.esapply(&[]).expect(0);
     each_restarted_once_and_alone(load);
+    assert_runs(&lab, "4.4.0");
     lab.esplan(&["--detailed-exitcode"]).expect(0);
 
     lab.run("esapply", &["rollback", "kafka", "--yes"]).expect(0);

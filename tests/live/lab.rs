@@ -24,10 +24,14 @@ pub fn tier() -> Tier {
     if std::env::var("ES_CLUSTER_TIER").is_ok_and(|tier| tier == "accept") { Tier::Accept } else { Tier::Ci }
 }
 
-/// The moments at which a test kills a controller, numbered. CI takes every third one: the simulator is interrupted at more.
+/// The cases that this run tries: all of them for `./test accept`, and every third one in CI.
+pub fn tried_cases<T>(all: impl IntoIterator<Item = T>) -> impl Iterator<Item = T> {
+    all.into_iter().step_by(if tier() == Tier::Accept { 1 } else { 3 })
+}
+
+/// The moments at which a test kills a controller, numbered. The simulator is interrupted at more.
 pub fn kill_moments<'a>(all: &'a [&'a str]) -> impl Iterator<Item = (usize, &'a str)> {
-    let every = if tier() == Tier::Accept { 1 } else { 3 };
-    all.iter().copied().enumerate().step_by(every)
+    tried_cases(all.iter().copied().enumerate())
 }
 
 /// The result of esplan or esapply.

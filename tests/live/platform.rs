@@ -3,7 +3,7 @@
 
 use crate::checks::Checks;
 use crate::complete_search::a_pipeline_with_a_script_works;
-use crate::lab::{Lab, alive, signal, until};
+use crate::lab::{Lab, Tier, alive, signal, tier, until};
 use crate::look;
 use std::collections::BTreeMap;
 use std::fs;
@@ -112,9 +112,12 @@ fn the_platform_from_nothing_and_then_every_day() {
 
     let mut checks = Checks::on(lab);
     checks.run("the software is complete", complete_software);
-    checks.run("one setting", one_setting);
     checks.run("changes by hand", drift);
-    checks.run("a canary that fails", bad_canary);
+    // CI has a rollout in `story`, and canaries that fail in `canary`.
+    if tier() == Tier::Accept {
+        checks.run("one setting", one_setting);
+        checks.run("a canary that fails", bad_canary);
+    }
     checks.finish();
 }
 

@@ -1,7 +1,7 @@
 //! Any text as a user name, a password or an option of Java is read back the same by the vendor's parser, or is refused.
 //! One Java machine judges all cases. It is started by the launcher that es_cluster renders for Kafka.
 
-use crate::lab::Lab;
+use crate::lab::{Lab, tried_cases};
 use data_encoding::HEXLOWER;
 use es_cluster::cases::made_up_lock;
 use es_cluster::cli::files::DiskFiles;
@@ -166,7 +166,7 @@ fn texts() -> Vec<String> {
     ];
     let text = proptest::collection::vec(piece, 1..7).prop_map(|pieces| pieces.concat());
     let random = (0..RANDOM_TEXTS).map(|_| text.new_tree(&mut runner).expect("a text").current());
-    USUAL.iter().chain(SIGNS).map(|text| (*text).to_owned()).chain(random).collect()
+    USUAL.iter().chain(SIGNS).map(|text| (*text).to_owned()).chain(tried_cases(random)).collect()
 }
 
 fn in_kdl(text: &str) -> String {
@@ -278,7 +278,6 @@ fn with_software() -> Lab {
 }
 
 #[test]
-#[ignore = "renders more than a thousand declarations"]
 fn any_text_is_read_back_the_same_or_is_refused() {
     let lab = with_software();
     let folder = lab.controller.clone();

@@ -122,6 +122,7 @@ fn node_log(lab: &Lab, host: &str) -> String {
 }
 
 #[test]
+#[ignore = "CI has a secured OpenSearch in `story`"]
 fn clients_and_scheduled_jobs_work_on_a_secured_opensearch() {
     let lab = Lab::new("secured-search", &SEARCH.replace("roles {", SECRETS));
     provide_ingest_build(&lab, "2.19.4");

@@ -7,7 +7,7 @@ mod seen;
 
 use crate::canary::{CLUSTER, converged, redis};
 use crate::checks::Checks;
-use crate::lab::{Lab, until};
+use crate::lab::{Lab, tried_cases, until};
 use crate::web::workers;
 use std::collections::BTreeMap;
 use std::fs;
@@ -134,7 +134,7 @@ fn one(
 /// Each parameter alone: declared, applied, taken out, applied.
 fn each(lab: &Lab, module: &str, role: &str, except: &[(&str, &str)], seen: &dyn Fn(&str) -> bool) {
     let mut checks = Checks::on(lab);
-    for (param, value, effect) in table(module) {
+    for (param, value, effect) in tried_cases(table(module)) {
         if let Some((_, why)) = except.iter().find(|(one, _)| *one == param) {
             println!("{module} {param}: not run here: {why}");
             continue;

@@ -29,7 +29,8 @@ impl Run<'_> {
         {
             end = worse(None, halt).unwrap_or(RunEnd::Interrupted);
         }
-        if matches!(end, RunEnd::Failed { .. } | RunEnd::Stale { .. }) && !self.cancel.is_forced() {
+        let has_ended_early = matches!(end, RunEnd::Failed { .. } | RunEnd::Stale { .. } | RunEnd::Interrupted);
+        if has_ended_early && !self.cancel.is_forced() {
             self.extending_silences(Box::pin(self.start_recreated())).await;
         }
         let rolled_back = self.state().rolled_back.clone();

@@ -1,5 +1,6 @@
 //! Services whose instances are all stopped before the first one starts. However the run ends, they are not left down:
-//! an interrupted run starts them as planned, and after a rollback the others start at the generation that they had.
+//! a run that is interrupted after the last stop starts them as planned. After an earlier interruption, or a rollback,
+//! they start at the generation that they had.
 
 use super::events::EventKind;
 use super::roll::InstanceRoll;
@@ -25,6 +26,12 @@ impl Run<'_> {
         }
     }
 
+    /// Whether the plan stops all instances of a service. Steps of their own start them again.
+    pub(crate) fn recreates(&self, service: &ServiceName) -> bool {
+        let mut stops = self.plan.steps.iter().filter(|step| step.wave == Some(Wave::Recreate));
+        stops.any(|step| matches!(&step.kind, StepKind::Roll(roll) if roll.service == *service))
+    }
+
     /// Whether an interrupted run still has to start this instance, which is down together with its whole service.
     pub(crate) fn must_finish(&self, instance: &InstanceId) -> bool {
         let state = self.state();
@@ -36,8 +43,8 @@ impl Run<'_> {
         matches!(&step.kind, StepKind::Roll(roll) if self.must_finish(&roll.instance))
     }
 
-    /// After a failure: starts the instances that are still down, at the generation that they had. An instance stays
-    /// down when another one of its service runs the new generation, since the two can't be mixed.
+    /// After a failure or an interruption: starts the instances that are still down, at the generation that they had.
+    /// An instance stays down when another one of its service runs the new generation, since the two can't be mixed.
     pub(crate) async fn start_recreated(&self) {
         let down = self.state().recreated.clone();
         // Before anything is started here: what this loop starts is not new.

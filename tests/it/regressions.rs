@@ -4,7 +4,10 @@ use crate::platform::declare::{declare, service_name, setting};
 use crate::platform::drive::{self, How, converge, converged, left_to_do, paused, with_faults};
 use crate::platform::spec::{Change, Spec, example};
 use crate::platform::watch::Watch;
+use es_cluster::apply::Cancel;
 use es_cluster::sim::{Behaviour, Effect, Faults, GenerationFault};
+use std::collections::BTreeSet;
+use std::time::Duration;
 
 /// Two instances of a service were stopped together, and each saved the setting. The second one saved the value that the
 /// first had already changed.
@@ -46,6 +49,42 @@ fn instances_that_are_replaced_together_run_again_after_a_rollback() {
     });
 }
 
+/// Ctrl-C left instances down that had been stopped to be replaced together: during the stops, and while the first new one
+/// started.
+#[test]
+fn instances_that_are_replaced_together_run_again_after_an_interruption() {
+    let mut spec = example();
+    spec.services.truncate(1);
+    let service = &mut spec.services[0];
+    (service.recreate, service.voters, service.leader) = (true, false, false);
+    // Ten instances: more than a run stops at once.
+    service.roles[0].hosts = (1..=5).collect();
+    service.roles.push(service.roles[0].clone());
+    let mut outcomes = BTreeSet::new();
+    for after in (0..12).map(|half_seconds| Duration::from_millis(500 * half_seconds)) {
+        paused(async {
+            let (cluster, _) = converged(&spec, Behaviour::default(), 1).await;
+            drive::settle(&cluster).await;
+            let platform = declare(&spec.changed(Change::Version(0)));
+            cluster.declare(&platform);
+            let cancel = Cancel::new();
+            let how = How::interrupted(cancel.clone());
+            let interrupt = async {
+                tokio::time::sleep(after).await;
+                cancel.request();
+            };
+            let (applied, ()) = tokio::join!(converge(&cluster, &platform, &how), interrupt);
+            assert_eq!(applied.exit_code(), 130, "after {after:?}: {}", applied.report());
+            assert_eq!(cluster.ready().len(), 10, "after {after:?}: {}", applied.report());
+            let count = |wanted: fn(&Effect) -> bool| applied.trace.iter().filter(|one| wanted(&one.effect)).count();
+            let stops = count(|effect| matches!(effect, Effect::Stop { .. }));
+            outcomes.insert((stops, count(|effect| matches!(effect, Effect::Switch { .. }))));
+        });
+    }
+    // Nothing had begun; some were stopped, and run as before; all were stopped, and run the new version.
+    assert_eq!(outcomes, BTreeSet::from([(0, 0), (8, 0), (10, 10)]));
+}
+
 /// Each of two instances in one batch was safe to stop, but not both: the rule was asked before the first one was down.
 #[test]
 fn safety_rules_are_checked_again_after_each_stop_in_a_batch() {
@@ -68,7 +107,7 @@ fn safety_rules_are_checked_again_after_each_stop_in_a_batch() {
 #[test]
 fn an_instance_that_serves_again_is_checked_before_its_stop() {
     paused(async {
-        let behaviour = Behaviour { copies: std::time::Duration::from_secs(5), ..Behaviour::default() };
+        let behaviour = Behaviour { copies: Duration::from_secs(5), ..Behaviour::default() };
         let mut spec: Spec = example();
         spec.services.truncate(1);
         spec.services[0].rules = true;

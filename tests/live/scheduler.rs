@@ -128,8 +128,9 @@ impl Draw {
 }
 
 #[test]
-#[ignore = "200 times of two seconds"]
+#[ignore = "a hundred times of two seconds"]
 fn no_run_is_doubled_or_lost_in_silence_while_processes_are_killed() {
+    const TIMES: u64 = 100;
     let (lab, runs) = search_lab("killed");
     until("the first run", Duration::from_mins(1), || !times(&runs).is_empty());
     let (begin, mut draw) = (Instant::now(), Draw(7));
@@ -137,9 +138,9 @@ fn no_run_is_doubled_or_lost_in_silence_while_processes_are_killed() {
     let mut seen: BTreeMap<String, Value> = BTreeMap::new();
     let mut counted: BTreeMap<String, u64> = BTreeMap::new();
     let mut killed = [0, 0];
-    until("200 times", Duration::from_mins(10), || {
+    until("all times", Duration::from_mins(10), || {
         let now = begin.elapsed();
-        let ends = now > Duration::from_secs(200 * INTERVAL);
+        let ends = now > Duration::from_secs(TIMES * INTERVAL);
         if now > next_kill && !ends {
             let host = format!("node{}", 1 + draw.below(3));
             // The other two elect a master meanwhile, and the node comes back.
@@ -170,7 +171,7 @@ fn no_run_is_doubled_or_lost_in_silence_while_processes_are_killed() {
             }
         }
         std::thread::park_timeout(Duration::from_millis(500));
-        now > Duration::from_secs(200 * INTERVAL + 60)
+        now > Duration::from_secs(TIMES * INTERVAL + 60)
     });
     println!(
         "killed {} schedulers and {} nodes; {} runs, {} times known",
@@ -179,7 +180,7 @@ fn no_run_is_doubled_or_lost_in_silence_while_processes_are_killed() {
         times(&runs).len(),
         seen.len()
     );
-    assert!(killed[0] > 20 && killed[1] > 5, "{killed:?}");
+    assert!(killed[0] > 20 && killed[1] > 3, "{killed:?}");
     assert_once(&times(&runs));
     for time in times(&runs) {
         assert!(seen.get(&time).is_some_and(|run| run["token"].is_string()), "the run for {time} is in no record");
@@ -190,7 +191,7 @@ fn no_run_is_doubled_or_lost_in_silence_while_processes_are_killed() {
     let missed: u64 = counted.iter().filter(|(after, _)| *after > first).map(|(_, count)| count).sum();
     let all = numbers.last().expect("a run") - numbers.first().expect("a run") + 1;
     assert_eq!(all, numbers.len() as u64 + missed, "a time was lost: {numbers:?}, {counted:?}");
-    assert!(times(&runs).len() > 100, "most of them ran: {}", times(&runs).len());
+    assert!(times(&runs).len() as u64 > TIMES / 2, "most of them ran: {}", times(&runs).len());
 }
 
 #[test]

@@ -3,6 +3,7 @@
 use super::{OUTAGE, each_planned, identity, table, with};
 use crate::lab::Lab;
 use crate::look;
+use crate::secured::ca;
 use serde_json::Value;
 use std::fs;
 
@@ -25,6 +26,9 @@ const ELSEWHERE: &[(&str, &str)] = &[
     ("bundled-jdk", "the archive of 6.x has no JDK"),
     ("certificate", SECURITY),
     ("certificate-key", SECURITY),
+    ("security-role", SECURITY),
+    ("awareness", "it has no effect without zones: tests/live/zones.rs"),
+    ("zone-attribute", "it has no effect without zones: the cases of search-zones"),
     ("keystore", "6.x without plugins knows no such setting"),
     ("lifecycle", "the open-source archive has no lifecycle policies"),
 ];
@@ -92,7 +96,7 @@ fn forget(lab: &Lab) {
 fn each_parameter_does_what_the_table_says() {
     let lab = Lab::new("effects-search", ONE);
     fs::write(lab.controller.join("password"), "a password\n").expect("a secret");
-    fs::write(lab.controller.join("golden.pem"), "a certificate\n").expect("a file");
+    fs::write(lab.controller.join("golden.pem"), ca("golden").pem()).expect("a file");
     lab.esplan(&["lock"]).expect(0);
     lab.esapply(&[]).expect(0);
     each_planned(&lab, "elasticsearch", ROLE, ELSEWHERE);
@@ -121,7 +125,8 @@ fn each_parameter_does_what_the_table_says() {
     }
     let unasked = with(ROLE, "https #true; ca \"golden.pem\";");
     lab.edit(&role, &unasked);
-    let planned = lab.esplan(&[]).expect(0).text();
+    let planned = lab.esplan(&[]).expect(7).text();
+    assert!(planned.contains("it does not speak TLS") && planned.contains("(unasked)"), "https: {planned}");
     assert!(planned.contains("no instance is stopped or started"), "https: {planned}");
 
     // All parameters that need a restart, in one restart.

@@ -34,6 +34,8 @@ const ELSEWHERE: &[(&str, &str)] = &[
     ("acls", SECURITY),
     ("super-users", SECURITY),
     ("topic", SECURITY),
+    ("account", TLS),
+    ("second-controller-listener", TLS),
     ("metadata", CONTROLLERS),
     ("process-roles", CONTROLLERS),
     ("controller-port", CONTROLLERS),
@@ -42,6 +44,7 @@ const ELSEWHERE: &[(&str, &str)] = &[
 
 const COPIES: &str = "one broker has one copy of everything either way: on three brokers below";
 const SECURITY: &str = "it belongs to a secured platform: tests/live/listeners.rs";
+const TLS: &str = "it needs a secured version without ZooKeeper: tests/live/secure_kafka";
 const CONTROLLERS: &str = "it needs a version without ZooKeeper: tests/live/controllers.rs";
 
 /// The value of a setting that a broker has logged at its last start.

@@ -29,8 +29,7 @@ impl Run<'_> {
         {
             end = worse(None, halt).unwrap_or(RunEnd::Interrupted);
         }
-        let has_ended_early = matches!(end, RunEnd::Failed { .. } | RunEnd::Stale { .. } | RunEnd::Interrupted);
-        if has_ended_early && !self.cancel.is_forced() {
+        if matches!(end, RunEnd::Failed { .. } | RunEnd::Stale { .. }) && !self.cancel.is_forced() {
             self.extending_silences(Box::pin(self.start_recreated())).await;
         }
         let rolled_back = self.state().rolled_back.clone();
@@ -53,7 +52,7 @@ impl Run<'_> {
         let mut interruption_told = false;
         loop {
             while running.len() < self.options.parallel.max(1) && (failure.is_none() || goes_on) {
-                let may_begin = |step: &Step| !self.cancel.is_requested() || self.must_finish_step(step);
+                let may_begin = |step: &Step| !self.cancel.is_requested() || self.must_finish(step);
                 let Some(step) = steps.take(may_begin) else { break };
                 running.push(async move { (step, self.step(step).await) });
             }

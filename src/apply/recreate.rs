@@ -1,6 +1,5 @@
 //! Services whose instances are all stopped before the first one starts. However the run ends, they are not left down:
-//! a run that is interrupted after the last stop starts them as planned. After an earlier interruption, or a rollback,
-//! they start at the generation that they had.
+//! an interrupted run starts them as planned, and after a rollback the others start at the generation that they had.
 
 use super::events::EventKind;
 use super::roll::InstanceRoll;
@@ -8,7 +7,7 @@ use super::run::Run;
 use super::subject::EventSubject;
 use crate::host::HookTime;
 use crate::model::{InstanceId, ServiceName};
-use crate::plan::{ActionKind, Roll, Step, StepKind, Wave};
+use crate::plan::{ActionKind, Reason, Roll, Step, StepKind, Wave};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,7 +15,19 @@ use std::time::Duration;
 /// How long an instance may take to be ready again when its module has no limit.
 const WITHIN: Duration = Duration::from_mins(10);
 
+/// Whether a step stops or starts an instance of a service with the strategy `recreate`.
+pub(super) fn is_part_of_recreate(step: &Step) -> bool {
+    step.reason.iter().any(|reason| matches!(reason, Reason::Recreate))
+}
+
 impl Run<'_> {
+    /// Notes that a roll disturbs its instance. The first one of a recreate commits the run to all others.
+    pub(crate) fn disturbs(&self, step: &Step, roll: &Roll) {
+        if is_part_of_recreate(step) {
+            self.state().recreating.insert(roll.service.clone());
+        }
+    }
+
     /// Notes a stop. From now on the service itself shows that the instance is missing.
     pub(crate) fn stopped(&self, step: &Step, roll: &Roll) {
         let mut state = self.state();
@@ -26,25 +37,20 @@ impl Run<'_> {
         }
     }
 
-    /// Whether the plan stops all instances of a service. Steps of their own start them again.
-    pub(crate) fn recreates(&self, service: &ServiceName) -> bool {
-        let mut stops = self.plan.steps.iter().filter(|step| step.wave == Some(Wave::Recreate));
-        stops.any(|step| matches!(&step.kind, StepKind::Roll(roll) if roll.service == *service))
-    }
-
-    /// Whether an interrupted run still has to start this instance, which is down together with its whole service.
-    pub(crate) fn must_finish(&self, instance: &InstanceId) -> bool {
+    /// Whether an interrupted run still has to do this step, because instances would stay down without it.
+    pub(crate) fn must_finish(&self, step: &Step) -> bool {
         let state = self.state();
-        state.recreated.contains(instance) && !state.halting
+        let is_owed = match &step.kind {
+            StepKind::Roll(roll) if is_part_of_recreate(step) => state.recreating.contains(&roll.service),
+            StepKind::Roll(roll) => state.recreated.contains(&roll.instance),
+            StepKind::Barrier => !state.recreated.is_empty(),
+            _ => false,
+        };
+        is_owed && !state.halting
     }
 
-    /// Whether an interrupted run still has to do this step.
-    pub(crate) fn must_finish_step(&self, step: &Step) -> bool {
-        matches!(&step.kind, StepKind::Roll(roll) if self.must_finish(&roll.instance))
-    }
-
-    /// After a failure or an interruption: starts the instances that are still down, at the generation that they had.
-    /// An instance stays down when another one of its service runs the new generation, since the two can't be mixed.
+    /// After a failure: starts the instances that are still down, at the generation that they had. An instance stays
+    /// down when another one of its service runs the new generation, since the two can't be mixed.
     pub(crate) async fn start_recreated(&self) {
         let down = self.state().recreated.clone();
         // Before anything is started here: what this loop starts is not new.

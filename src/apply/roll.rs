@@ -95,9 +95,12 @@ impl InstanceRoll<'_> {
             |action| self.wave.is_some() && matches!(action, &Action::CheckSafe | &Action::BeforeStop);
         for action in self.roll.actions.iter().filter(|action| !is_done_by_wave(*action)) {
             let halting = self.run.is_halting();
-            if halting && !disturbed && commits(action) && !self.run.must_finish(&self.roll.instance) {
+            if halting && !disturbed && commits(action) && !self.run.must_finish(self.step) {
                 self.run.put_back_of(&self.step.id, &self.roll.instance).await;
                 return Err(Halt::Halted);
+            }
+            if commits(action) {
+                self.run.disturbs(self.step, self.roll);
             }
             if halting && matches!(action, Action::Soak { .. }) {
                 soaked = false;

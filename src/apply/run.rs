@@ -78,6 +78,8 @@ pub(crate) struct RunState {
     pub(crate) stopping: BTreeSet<InstanceId>,
     /// Instances that are down because all of their service are replaced together.
     pub(crate) recreated: BTreeSet<InstanceId>,
+    /// Services whose recreate has begun. A first interruption does not end it.
+    pub(crate) recreating: BTreeSet<ServiceName>,
     /// Instances that were started in this run.
     pub(crate) started: BTreeSet<InstanceId>,
     /// Instances whose change is accepted by the later step that waits for them.

@@ -60,12 +60,15 @@ fn instances_that_are_replaced_together_run_again_after_an_interruption() {
     // Ten instances: more than a run stops at once.
     service.roles[0].hosts = (1..=5).collect();
     service.roles.push(service.roles[0].clone());
+    // A new instance has no stop, and the starts of the others wait for it.
+    let mut upgraded = spec.clone();
+    upgraded.services[0].roles[0].hosts.insert(6);
     let mut outcomes = BTreeSet::new();
     for after in (0..12).map(|half_seconds| Duration::from_millis(500 * half_seconds)) {
         paused(async {
             let (cluster, _) = converged(&spec, Behaviour::default(), 1).await;
             drive::settle(&cluster).await;
-            let platform = declare(&spec.changed(Change::Version(0)));
+            let platform = declare(&upgraded.changed(Change::Version(0)));
             cluster.declare(&platform);
             let cancel = Cancel::new();
             let how = How::interrupted(cancel.clone());
@@ -75,14 +78,13 @@ fn instances_that_are_replaced_together_run_again_after_an_interruption() {
             };
             let (applied, ()) = tokio::join!(converge(&cluster, &platform, &how), interrupt);
             assert_eq!(applied.exit_code(), 130, "after {after:?}: {}", applied.report());
-            assert_eq!(cluster.ready().len(), 10, "after {after:?}: {}", applied.report());
             let count = |wanted: fn(&Effect) -> bool| applied.trace.iter().filter(|one| wanted(&one.effect)).count();
             let stops = count(|effect| matches!(effect, Effect::Stop { .. }));
-            outcomes.insert((stops, count(|effect| matches!(effect, Effect::Switch { .. }))));
+            outcomes.insert((stops, count(|effect| matches!(effect, Effect::Switch { .. })), cluster.ready().len()));
         });
     }
-    // Nothing had begun; some were stopped, and run as before; all were stopped, and run the new version.
-    assert_eq!(outcomes, BTreeSet::from([(0, 0), (8, 0), (10, 10)]));
+    // Stops, switches and instances that serve: either nothing has begun, or all run the new version.
+    assert_eq!(outcomes, BTreeSet::from([(0, 0, 10), (10, 11, 11)]));
 }
 
 /// Each of two instances in one batch was safe to stop, but not both: the rule was asked before the first one was down.

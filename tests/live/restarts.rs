@@ -198,13 +198,20 @@ fn an_update_from_the_release_restarts_nothing() {
     let lab = Lab::new("updated", SIX).with_usual_modules();
     crate::alerts::rule(&lab, "boom", "boom");
     let modules = lab.controller.join("modules");
-    fs::remove_dir_all(&modules).expect("modules");
+    let todays = modules.with_file_name("modules.of-today");
+    fs::rename(&modules, &todays).expect("modules");
     let copied = Command::new("cp").arg("-r").arg(release.join("modules")).arg(&modules).status().expect("cp");
     assert!(copied.success());
     run_released(&lab, &release, "esplan", &["lock"]).expect(0);
     run_released(&lab, &release, "esapply", &["--yes"]).expect(0);
-    // The modules stay those of the release: today's have other options for Java, which need a restart.
-    let plan = lab.esplan(&[]).expect(0);
-    assert!(!plan.stdout.contains("needs a restart"), "{}", plan.stdout);
+    let before = processes(&lab);
+    lab.esapply(&[]).expect(0);
+    assert_eq!(processes(&lab), before, "with the modules of the release no process was restarted");
+    lab.esplan(&["--detailed-exitcode"]).expect(0);
+
+    // Today's modules have other options for Java, so this run restarts services.
+    fs::remove_dir_all(&modules).expect("modules");
+    fs::rename(&todays, &modules).expect("modules");
+    lab.esapply(&[]).expect(0);
     nothing_restarts(&lab);
 }

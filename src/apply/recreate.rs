@@ -1,5 +1,5 @@
-//! Services whose instances are all stopped before the first one starts. However the run ends, they are not left down:
-//! an interrupted run starts them as planned, and after a rollback the others start at the generation that they had.
+//! Services whose instances are all stopped before the first one starts. After a first interruption the run
+//! still starts them as planned. After a rollback the others start at the generation that they had.
 
 use super::events::EventKind;
 use super::roll::InstanceRoll;
@@ -22,7 +22,7 @@ pub(super) fn is_part_of_recreate(step: &Step) -> bool {
 
 impl Run<'_> {
     /// Notes that a roll disturbs its instance. The first one of a recreate commits the run to all others.
-    pub(crate) fn disturbs(&self, step: &Step, roll: &Roll) {
+    pub(crate) fn note_disturbance(&self, step: &Step, roll: &Roll) {
         if is_part_of_recreate(step) {
             self.state().recreating.insert(roll.service.clone());
         }
@@ -42,6 +42,7 @@ impl Run<'_> {
         let state = self.state();
         let is_owed = match &step.kind {
             StepKind::Roll(roll) if is_part_of_recreate(step) => state.recreating.contains(&roll.service),
+            // An outage starts the instances that it has stopped, and stops no further one.
             StepKind::Roll(roll) => state.recreated.contains(&roll.instance),
             StepKind::Barrier => !state.recreated.is_empty(),
             _ => false,

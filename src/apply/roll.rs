@@ -100,7 +100,7 @@ impl InstanceRoll<'_> {
                 return Err(Halt::Halted);
             }
             if commits(action) {
-                self.run.disturbs(self.step, self.roll);
+                self.run.note_disturbance(self.step, self.roll);
             }
             if halting && matches!(action, Action::Soak { .. }) {
                 soaked = false;

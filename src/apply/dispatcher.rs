@@ -85,7 +85,7 @@ impl Run<'_> {
 
     fn end_without_failure(&self, steps: &ReadySteps<'_>) -> RunEnd {
         match steps.first_waiting() {
-            None if steps.done_count() == self.plan.steps.len() => RunEnd::Done,
+            None if steps.done_count() == self.plan.steps.len() && !self.state().has_skipped_gate => RunEnd::Done,
             _ if self.cancel.is_requested() => RunEnd::Interrupted,
             waiting => {
                 let step = waiting.map_or("none", |step| step.id.0.as_str());

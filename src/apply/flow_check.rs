@@ -25,8 +25,11 @@ impl Run<'_> {
         let rolls = step.kind.rolls();
         let Some(service) = step.kind.service().or(rolls.first().map(|roll| &roll.service)) else { return Ok(()) };
         let _alone = self.flow_check.lock().await;
-        if watch.needs_check(step, service) {
-            watch.check(&step.id).await?;
+        if watch.needs_check(step, service)
+            && let Err(trouble) = watch.check(&step.id).await
+            && !self.goes_on_after(step, &trouble)
+        {
+            return Err(trouble);
         }
         self.state().flow.changed.insert(service.clone());
         Ok(())

@@ -4,6 +4,7 @@
 use super::events::EventKind;
 use super::roll::InstanceRoll;
 use super::run::Run;
+use super::step_error::{Cause, StepError};
 use super::subject::EventSubject;
 use crate::host::HookTime;
 use crate::model::{InstanceId, ServiceName};
@@ -37,17 +38,23 @@ impl Run<'_> {
         }
     }
 
-    /// Whether an interrupted run still has to do this step, because instances would stay down without it.
+    /// Whether an interrupted run still has to do this step, because instances may stay down without it.
     pub(crate) fn must_finish(&self, step: &Step) -> bool {
         let state = self.state();
         let is_owed = match &step.kind {
             StepKind::Roll(roll) if is_part_of_recreate(step) => state.recreating.contains(&roll.service),
             // An outage starts the instances that it has stopped, and stops no further one.
             StepKind::Roll(roll) => state.recreated.contains(&roll.instance),
-            StepKind::Barrier => !state.recreated.is_empty(),
+            // It changes nothing, and starts may wait behind it.
+            StepKind::Barrier => true,
             _ => false,
         };
         is_owed && !state.halting
+    }
+
+    /// Whether a step goes on although an interruption has ended its wait for heartbeats.
+    pub(super) fn goes_on_after(&self, step: &Step, trouble: &StepError) -> bool {
+        trouble.cause == Cause::Halted && self.must_finish(step)
     }
 
     /// After a failure: starts the instances that are still down, at the generation that they had. An instance stays

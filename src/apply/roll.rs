@@ -127,10 +127,12 @@ impl InstanceRoll<'_> {
                 soaked = false; // the interruption may have cut it short
             }
         }
-        if !soaked {
-            return Ok(());
+        let arrived = if soaked { Box::pin(self.await_heartbeats(true)).await } else { Ok(()) };
+        if !soaked || arrived.as_ref().is_err_and(|trouble| self.run.goes_on_after(self.step, trouble)) {
+            self.run.state().has_skipped_gate = true;
+            return Ok(()); // the instance stays on trial
         }
-        if let Err(trouble) = Box::pin(self.await_heartbeats(true)).await {
+        if let Err(trouble) = arrived {
             // Heartbeats end the soak of a canary, and are a part of `healthy` for other instances.
             let gate = self.roll.actions.last().filter(|last| matches!(last, Action::AwaitHealthy { .. }));
             let gate = gate.unwrap_or(&Action::Soak { for_: Duration::ZERO });

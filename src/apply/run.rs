@@ -80,6 +80,8 @@ pub(crate) struct RunState {
     pub(crate) recreated: BTreeSet<InstanceId>,
     /// Services whose recreate has begun. A first interruption does not end it.
     pub(crate) recreating: BTreeSet<ServiceName>,
+    /// An interruption has cut a soak or a wait for heartbeats short, so the run can't end as done.
+    pub(crate) has_skipped_gate: bool,
     /// Instances that were started in this run.
     pub(crate) started: BTreeSet<InstanceId>,
     /// Instances whose change is accepted by the later step that waits for them.

@@ -68,7 +68,10 @@ pub(super) fn lines(event: &Event) -> Vec<String> {
             about(instance, "is back at its previous generation, and healthy".to_owned())
         }
         EventKind::Interrupting { forced: false } => {
-            vec!["interrupted: running steps finish, and no new step begins (interrupt again to stop now)".to_owned()]
+            vec![
+                "interrupted: running steps finish, and so does a recreate that has begun (interrupt again to stop now)"
+                    .to_owned(),
+            ]
         }
         EventKind::Interrupting { forced: true } => {
             vec!["interrupted again: stopped now; esplan shows what is left to do".to_owned()]

@@ -5,6 +5,7 @@ use crate::platform::drive::{self, How, converge, converged, left_to_do, paused,
 use crate::platform::spec::{Change, Spec, example};
 use crate::platform::watch::Watch;
 use es_cluster::apply::Cancel;
+use es_cluster::plan::{PlanInput, PlanOptions, Request, Target, plan};
 use es_cluster::sim::{Behaviour, Effect, Faults, GenerationFault};
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -85,6 +86,27 @@ fn instances_that_are_replaced_together_run_again_after_an_interruption() {
     }
     // Stops, switches and instances that serve: either nothing has begun, or all run the new version.
     assert_eq!(outcomes, BTreeSet::from([(0, 0, 10), (10, 11, 11)]));
+}
+
+/// Ctrl-C cut the soak of the last step short, and the run ended with 0.
+#[test]
+fn a_run_whose_last_soak_is_interrupted_is_not_done() {
+    paused(async {
+        let (cluster, platform) = converged(&Spec { soak: 600, ..example() }, Behaviour::default(), 1).await;
+        drive::settle(&cluster).await;
+        let only = vec![Target::Instance(platform.declared.keys().next().expect("an instance").clone())];
+        let options = PlanOptions { request: Some(Request::Restart { since: 0 }), only, ..PlanOptions::default() };
+        let inventory = drive::observe(&cluster, &platform).await;
+        let (plan, _) = plan(&PlanInput { platform: &platform, inventory: &inventory, options: &options });
+        let cancel = Cancel::new();
+        let how = How::interrupted(cancel.clone());
+        let interrupt = async {
+            tokio::time::sleep(Duration::from_mins(5)).await;
+            cancel.request();
+        };
+        let (applied, ()) = tokio::join!(drive::apply_plan(&cluster, &platform, &inventory, plan, &how), interrupt);
+        assert_eq!(applied.exit_code(), 130, "{}", applied.report());
+    });
 }
 
 /// Each of two instances in one batch was safe to stop, but not both: the rule was asked before the first one was down.

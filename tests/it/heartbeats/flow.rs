@@ -62,10 +62,19 @@ const CLUSTER: &str = r#"cluster "flow" { supervisor "systemd"; }
 
 /// The platform after these replacements in its file.
 pub(super) fn edited(edits: &[(&str, &str)]) -> Platform {
+    with_forwarder(FORWARDER, edits)
+}
+
+/// A change of the forwarders, whose module does not let old and new instances run together.
+pub(super) fn forwarders_recreated() -> Platform {
+    with_forwarder(&format!("{FORWARDER}\nstrategy \"recreate\""), &[("/* forwarder */", r#"word "b";"#)])
+}
+
+fn with_forwarder(forwarder: &str, edits: &[(&str, &str)]) -> Platform {
     let mut texts =
         Texts([("modules/systemd.kdl".to_owned(), include_bytes!("../../../modules/systemd.kdl").to_vec())].into());
     for (name, nodes) in
-        [("queue", QUEUE), ("store", STORE), ("writer", WRITER), ("sender", SENDER), ("forwarder", FORWARDER)]
+        [("queue", QUEUE), ("store", STORE), ("writer", WRITER), ("sender", SENDER), ("forwarder", forwarder)]
     {
         let process = r#"process { command "/usr/bin/run" "{{ word }}"; }"#;
         let module = format!("module \"{name}\" {{\ndoc \"A part.\"\n{process}\n{nodes}\n}}");

@@ -1,6 +1,8 @@
 //! The heartbeats of a run in its last lines, its events, its test report and its journal; and those in `status`.
 
-use super::flow::{applied, applied_with, blocked, blocked_by, changed, edited, flowing, host, id, name, status};
+use super::flow::{
+    applied, applied_with, blocked, blocked_by, changed, edited, flowing, forwarders_recreated, host, id, name, status,
+};
 use crate::platform::drive::{Applied, How, observe, paused, settle};
 use es_cluster::apply::{self, Cancel, EventKind, RunEnd};
 use es_cluster::history::{Journal, JournalText, runs};
@@ -13,6 +15,7 @@ use es_cluster::progress::{self, ProgressStyle};
 use es_cluster::render::{History, heartbeat_count};
 use es_cluster::sim::{Effect, Faults, FlowCause, FlowFault, FlowPart, SimCluster};
 use serde_json::{Value, json};
+use std::collections::BTreeSet;
 use std::time::Duration;
 use tokio::sync::mpsc;
 
@@ -211,6 +214,28 @@ fn an_interrupt_ends_the_wait_for_a_canary_and_leaves_it_on_trial() {
         assert!(*run.end() == RunEnd::Interrupted && run.heartbeats().count.missing > Some(0));
         assert_eq!(applied(&cluster, &platform).await.outcome.expect("an end").rolled_back, [id("queue", "node1")]);
     });
+}
+
+#[test]
+fn an_interrupt_leaves_no_carrier_down_that_was_stopped_for_a_recreate() {
+    let mut outcomes = BTreeSet::new();
+    for after in (0..40).map(|half_seconds| Duration::from_millis(500 * half_seconds)) {
+        paused(async {
+            let (cluster, platform, cancel) = (flowing().await, forwarders_recreated(), Cancel::new());
+            // No wait for heartbeats ends by itself, so the interrupt falls into the run.
+            cluster.set_faults(blocked_by(&platform, "forwarder", FlowPart::All));
+            let interrupt = async {
+                tokio::time::sleep(after).await;
+                cancel.request();
+            };
+            let (options, how) = (PlanOptions::default(), How::interrupted(cancel.clone()));
+            let (run, ()) = tokio::join!(applied_with(&cluster, &platform, &options, &how), interrupt);
+            assert_eq!(run.exit_code(), 130, "after {after:?}: {}", run.report());
+            assert_eq!(cluster.ready().len(), platform.declared.len(), "after {after:?}: {}", run.report());
+            outcomes.insert(run.trace.iter().filter(|one| matches!(one.effect, Effect::Switch { .. })).count());
+        });
+    }
+    assert_eq!(outcomes, BTreeSet::from([0, 2]), "either no forwarder is switched, or both are");
 }
 
 #[test]

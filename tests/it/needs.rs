@@ -2,7 +2,7 @@
 //! modules' cases have the plans.
 
 use crate::modules::{Golden, SHIPPED, expanded_with, modules, platform_of, shown};
-use crate::released_modules::{RELEASES, release};
+use crate::released_modules::{SECOND_RELEASE, release};
 use es_cluster::cases::made_up_lock;
 use es_cluster::cli::files::DiskFiles;
 use es_cluster::config::{KnownModules, ModuleFolder, ModuleOrigin, ModuleSearchPath};
@@ -125,7 +125,7 @@ fn a_declared_topic_goes_first_and_gets_the_rest_from_its_clients() {
 
 #[test]
 fn with_a_pinned_kafka_the_operator_is_told_what_to_declare() {
-    let release = release(RELEASES[0]);
+    let release = release(SECOND_RELEASE);
     let folder = |path: String, origin| ModuleFolder { path, origin, required: true };
     let pinned = folder(release.path().join("modules").display().to_string(), ModuleOrigin::Pinned);
     let modules =

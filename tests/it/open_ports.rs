@@ -1,7 +1,7 @@
 //! Plans list the ports that lack TLS or a login. The cases of the built-in modules say which ones these are.
 
 use crate::modules::{Golden, expanded_with};
-use crate::released_modules::{RELEASES, release};
+use crate::released_modules::{SECOND_RELEASE, release};
 use crate::saved::Sandbox;
 use crate::schemas;
 use es_cluster::cli::files::DiskFiles;
@@ -56,7 +56,7 @@ roles {
 
 #[test]
 fn a_pinned_module_that_does_not_describe_a_port_never_passes_it_as_secured() {
-    let release = release(RELEASES[0]);
+    let release = release(SECOND_RELEASE);
     let modules = KnownModules::read(&DiskFiles, &release.path().join("modules").to_string_lossy());
     let platform =
         expanded_with(&modules, &Golden(SECURED_BEFORE), "golden.kdl").unwrap_or_else(|mistakes| panic!("{mistakes}"));

@@ -8,8 +8,9 @@ use std::fs;
 use std::process::Command;
 use tempfile::TempDir;
 
-/// The last release, and the one before it.
-pub(crate) const RELEASES: [&str; 2] = ["6d1ddb75", "91ecdca"];
+const FIRST_RELEASE: &str = "91ecdca";
+pub(crate) const SECOND_RELEASE: &str = "6d1ddb75";
+const THIRD_RELEASE: &str = "0e9b5a0a";
 
 /// The modules of a release, and its test of what they render.
 pub(crate) fn release(commit: &str) -> TempDir {
@@ -35,9 +36,9 @@ fn platform(release: &TempDir) -> Platform {
     expanded_with(&modules, &Golden(cluster), "golden.kdl").unwrap_or_else(|mistakes| panic!("{mistakes}"))
 }
 
-#[test]
-fn pinned_modules_render_the_same_files() {
-    let release = release(RELEASES[0]);
+/// Compares what the modules of a release render with what they rendered then. Returns the number of instances compared.
+fn compare_rendered(commit: &str) -> usize {
+    let release = release(commit);
     let mut compared = 0;
     for instance in platform(&release).declared.values().filter(|instance| instance.id.role.as_str() != "scheduler") {
         let golden = release.path().join(format!("fixtures/rendered/{}.snap", instance.id));
@@ -46,13 +47,23 @@ fn pinned_modules_render_the_same_files() {
         assert_eq!(text(instance).trim_end(), rendered_then.trim_end(), "{}", instance.id);
         compared += 1;
     }
-    assert_eq!(compared, 16);
+    compared
+}
+
+#[test]
+fn modules_of_the_second_release_render_the_same_files() {
+    assert_eq!(compare_rendered(SECOND_RELEASE), 16);
+}
+
+#[test]
+fn modules_of_the_third_release_render_the_same_files() {
+    assert_eq!(compare_rendered(THIRD_RELEASE), 16);
 }
 
 /// The launcher is the tool's own, and has changed since. All other files are the module's.
 #[test]
 fn modules_of_the_first_release_render_the_same_files() {
-    let release = release(RELEASES[1]);
+    let release = release(FIRST_RELEASE);
     let mut compared = 0;
     for instance in platform(&release).declared.values() {
         let Ok(golden) = fs::read_to_string(release.path().join(format!("fixtures/rendered/{}.snap", instance.id)))
@@ -70,7 +81,7 @@ fn modules_of_the_first_release_render_the_same_files() {
 /// An operator adds a client to a platform whose other modules are pinned. These have no `exports`.
 #[test]
 fn a_new_client_reaches_a_pinned_service_over_tls() {
-    let release = release(RELEASES[0]);
+    let release = release(SECOND_RELEASE);
     fs::remove_file(release.path().join("modules/elastalert.kdl")).expect("removed");
     let folder = |path: String, origin| ModuleFolder { path, origin, required: true };
     let pinned = folder(release.path().join("modules").display().to_string(), ModuleOrigin::Pinned);

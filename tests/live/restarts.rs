@@ -193,7 +193,7 @@ fn run_released(lab: &Lab, release: &Path, program: &str, args: &[&str]) -> Ran 
 
 #[test]
 #[ignore = "builds the programs of the release, and starts twelve services"]
-fn an_update_from_the_release_restarts_nothing() {
+fn an_update_restarts_nothing_that_keeps_the_modules_of_the_release() {
     let release = released();
     let lab = Lab::new("updated", SIX).with_usual_modules();
     crate::alerts::rule(&lab, "boom", "boom");

@@ -4,7 +4,7 @@
 use super::refusals::findings;
 use super::table::{Form, forms};
 use super::{FILES, declared, declared_with, role, role_with_tls, text, value_of};
-use crate::released_modules::{RELEASES, release};
+use crate::released_modules::{SECOND_RELEASE, release};
 use es_cluster::certificates::{Certificate, CertificateFile};
 use es_cluster::cli::files::DiskFiles;
 use es_cluster::config::KnownModules;
@@ -74,7 +74,7 @@ fn elasticsearch_gets_no_byte_order_mark() {
 
 #[test]
 fn pinned_modules_take_them_too() {
-    let release = release(RELEASES[0]);
+    let release = release(SECOND_RELEASE);
     let mut modules = KnownModules::new(&*release.path().join("modules").to_string_lossy());
     modules.add(&DiskFiles, ["kafka", "elasticsearch", "nginx", "supervisord"]);
     for form in forms().iter().filter(|form| ["pkcs1", "pkcs12", "shuffled", "crlf"].contains(&form.name)) {

@@ -1,8 +1,7 @@
-//! Rollouts of large services: the requests grow in step with the service, and an instance that fails meanwhile is noticed.
+//! Rollouts of large services: the rolls of a wave share their checks, and an instance that fails meanwhile is noticed.
 
 use crate::bad::Texts;
 use crate::platform::drive::{Applied, How, converge, paused, settle};
-use crate::random::size;
 use crate::scenarios::platform_of;
 use es_cluster::apply::{Cancel, EventKind};
 use es_cluster::desired::Platform;
@@ -13,8 +12,8 @@ use std::fmt::Write as _;
 use std::time::Duration;
 use tokio::time::sleep;
 
-const ASKS_EACH: &str = r#"healthy within="10s" { tcp send="PING" on="each" until="'PONG' in text"; }"#;
-const NO_GATE: &str = "";
+pub(crate) const ASKS_EACH: &str = r#"healthy within="10s" { tcp send="PING" on="each" until="'PONG' in text"; }"#;
+pub(crate) const NO_GATE: &str = "";
 
 /// Instances of the service in which one fails.
 const INSTANCES: usize = 48;
@@ -117,14 +116,9 @@ impl LargeService {
     }
 }
 
-#[test]
-fn requests_grow_with_the_service_and_not_faster() {
-    let sizes = size([20, 60], [100, 1000]);
-    for healthy in size(&[ASKS_EACH, NO_GATE][..], &[ASKS_EACH]) {
-        let [small, large] = sizes.map(|instances| paused(LargeService::one_by_one(instances, healthy).requests()));
-        println!("{sizes:?} instances: {small} and {large} requests");
-        assert!(large * sizes[0] * 10 <= small * sizes[1] * 12, "{healthy}: {small} and {large} requests");
-    }
+/// The requests of a rollout that restarts one instance at a time.
+pub(crate) fn requests_one_by_one(instances: usize, healthy: &'static str) -> usize {
+    paused(LargeService::one_by_one(instances, healthy).requests())
 }
 
 #[test]

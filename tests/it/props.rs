@@ -1,12 +1,13 @@
 //! The invariants of ARCHITECTURE.md on random platforms, with random changes and faults.
 
+use crate::large_rollouts::{ASKS_EACH, NO_GATE, requests_one_by_one};
 use crate::platform::declare::declare;
 use crate::platform::drive::{
     self, Applied, How, apply_plan, converge, converged, left_to_do, observe, paused, plan_of, state, with_faults,
 };
 use crate::platform::spec::{Change, Drift, Spec, changes, drift, spec};
 use crate::platform::watch::Watch;
-use crate::random::cases;
+use crate::random::{cases, size};
 use es_cluster::apply::{Cancel, RunEnd};
 use es_cluster::desired::Platform;
 use es_cluster::sim::{Behaviour, Crash, Effect, FaultTime, Faults, GenerationFault, SimCluster};
@@ -366,5 +367,15 @@ proptest! {
             (generations, serde_json::to_string(&plan).expect("plain data"))
         };
         prop_assert_eq!(planned(&text), planned(&shuffled(&text, &keys)));
+    }
+}
+
+#[test]
+fn requests_grow_with_the_service_and_not_faster() {
+    let sizes = size([20, 60], [100, 1000]);
+    for healthy in size(&[ASKS_EACH, NO_GATE][..], &[ASKS_EACH]) {
+        let [small, large] = sizes.map(|instances| requests_one_by_one(instances, healthy));
+        println!("{sizes:?} instances: {small} and {large} requests");
+        assert!(large * sizes[0] * 10 <= small * sizes[1] * 12, "{healthy}: {small} and {large} requests");
     }
 }

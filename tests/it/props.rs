@@ -370,6 +370,7 @@ proptest! {
     }
 }
 
+/// In `large_rollouts` this test would make the group `it-rest` too long: 1,000 instances take one processor for minutes.
 #[test]
 fn requests_grow_with_the_service_and_not_faster() {
     let sizes = size([20, 60], [100, 1000]);

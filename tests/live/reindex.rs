@@ -150,6 +150,8 @@ fn old_indices_are_replaced_under_writes_and_searches() {
         assert!(listed.contains(part), "{part}: {listed}");
     }
 
+    // The job must also copy what was written after the last refresh.
+    request(&address, "PUT", "/logs-000001/_settings", r#"{"index.refresh_interval":"-1"}"#);
     let logs = search(lab.address(2), "logs");
     let plain = search(lab.address(3), "plain");
     let to = lab.address(3);

@@ -35,6 +35,8 @@ class StoredIndex:
         self.aliases: Dict[str, Dict[str, Any]] = {}
         self.mappings: Dict[str, Any] = {}
         self.documents: List[str] = []
+        # How many of the last documents `_reindex` does not see before the next refresh.
+        self.unrefreshed = 0
         # How often a document was replaced.
         self.replaced = 0
         self.stream = ""
@@ -124,6 +126,7 @@ class SearchService:
         if index.blocks("write") or index.blocks("read_only"):
             return False
         index.documents.append(document)
+        index.unrefreshed += 1
         return True
 
     def search(self, pattern: str) -> List[str]:
@@ -271,7 +274,9 @@ class SearchService:
             index.settings = {key: value for key, value in index.settings.items() if value is not None}
         elif last == "_mapping":
             self.get(first).mappings = body
-        elif last != "_refresh":
+        elif last == "_refresh":
+            self.get(first).unrefreshed = 0
+        else:
             self.create(first, body)
         return {"acknowledged": True}
 
@@ -288,7 +293,7 @@ class SearchService:
     def reindex(self, body: Any) -> Any:
         source, copy = self.get(body["source"]["index"]), self.get(body["dest"]["index"])
         if not self.poison:
-            seen = source.documents[self.hides :]
+            seen = source.documents[self.hides : len(source.documents) - source.unrefreshed]
             copy.documents += [one for one in seen if one not in copy.documents]
         return {"task": f"a:{self.tasks}"}
 

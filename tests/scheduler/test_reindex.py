@@ -172,6 +172,13 @@ class Reindex(unittest.TestCase):
             self.assertEqual(self.run_job(on)[0], 1)
         self.assertEqual((self.run_job(on)[0], on.search("plain")), (0, ["changed", "plain 1"]))
 
+    def test_a_document_that_no_search_finds_yet_is_copied(self) -> None:
+        on = self.start()
+        on.make("plain", OLD, 1)
+        on.write("plain", "the last one")
+        status, said = self.run_job(on)
+        self.assertEqual((status, self.left(on), on.search("plain")), (0, [], ["plain 0", "the last one"]), said)
+
     def test_each_index_that_stays_is_named_with_the_way_out(self) -> None:
         on = self.start("7.10.2")
         on.make("closed", OLD, 1).closed = True

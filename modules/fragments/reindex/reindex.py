@@ -195,6 +195,8 @@ class Reindexer:
     def fill(self, old: Index, name: str, written: int) -> None:
         task = self.running(name)
         if not task:
+            # `_reindex` is a search, and does not see what was written after the last refresh.
+            self.service.send("POST", f"/{quoted(old.name)}/_refresh")
             # Versions stay the same, and what an earlier run has copied counts as a conflict.
             destination = {"index": name, "version_type": "external"}
             if self.cluster.changes_types:

@@ -5,6 +5,9 @@ use std::process::ExitCode;
 
 static MODULES: Dir<'static> = include_dir!("$CARGO_MANIFEST_DIR/modules");
 
+// Cargo notices a change of an embedded file, but not a new file. `./test` sets this variable from the files' names.
+const _: Option<&str> = option_env!("ES_CLUSTER_EMBEDDED_FILES");
+
 fn main() -> ExitCode {
     es_cluster::cli::esapply(&MODULES).into()
 }

@@ -141,6 +141,12 @@ class AcceptTest(unittest.TestCase):
         self.assertEqual(self.accept("--due", "unit", "backup"), ["backup"])
         self.assertIn("line 2 of", self.printed)
 
+    def test_a_line_with_a_value_of_another_type_is_no_pass(self):
+        self.accept("unit")
+        self.ledger.write_text(self.ledger.read_text().replace("true", '"false"'))
+        self.accept("--list", "unit", code=2)
+        self.assertIn("line 1 of", self.printed)
+
     def test_wrong_words_run_nothing(self):
         for words in (["bakup"], ["lab"], ["--minutes", "5"], ["--due", "--minutes", "0"], ["--due", "--list"]):
             self.assertEqual(self.accept(*words, code=1), [])

@@ -231,6 +231,13 @@ impl Lab {
         self.run("esplan", args)
     }
 
+    /// Runs `esplan init …`, whose file replaces the lab's own.
+    pub fn init(&self, args: &[&str]) -> Ran {
+        fs::remove_file(self.controller.join("cluster.kdl")).expect("the lab's file");
+        let _fetching = shared::fetching();
+        self.esplan(args).expect(0)
+    }
+
     /// `esapply --yes …`
     pub fn esapply(&self, args: &[&str]) -> Ran {
         self.run("esapply", &[&["--yes"], args].concat())

@@ -8,7 +8,6 @@ use crate::ingest_build::provide_ingest_build;
 use crate::lab::{Lab, Ran, alive, until};
 use crate::machines::Machines;
 use crate::running::Beside;
-use crate::secure_init::init;
 use crate::secured_search::{PATIENCE, SMALL, SearchClient};
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -42,7 +41,7 @@ fn declared() -> Lab {
     provide_ingest_build(&lab, "2.19.4");
     provide_collector(&lab);
     let addresses = [1, 2, 3, 4].map(|number| lab.address(number)).join(",");
-    init(&lab, &["init", "--secure", "--hosts", &addresses, "--with", "logs"]);
+    lab.init(&["init", "--secure", "--hosts", &addresses, "--with", "logs"]);
 
     lab.edit("cluster \"controller\" {", &format!("cluster \"{}\" {{\n    {}", lab.cluster, machines.ssh_node()));
     lab.edit("hosts {", "rollout { canary 1 soak=\"1s\"; batch \"zone\"; }\nhosts {");

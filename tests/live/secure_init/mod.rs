@@ -2,10 +2,9 @@
 
 mod ports;
 
-use crate::lab::{Lab, Ran};
+use crate::lab::Lab;
 use crate::machines::Machines;
 use crate::running::Beside;
-use crate::shared;
 use ports::{Demand, demand_of};
 use std::collections::BTreeSet;
 use std::fs;
@@ -16,13 +15,6 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 
 const HOSTS: [&str; 3] = ["node1", "node2", "node3"];
-
-/// Runs `esplan init` in the place of the lab's own file.
-pub fn init(lab: &Lab, args: &[&str]) -> Ran {
-    fs::remove_file(lab.controller.join("cluster.kdl")).expect("the lab's file");
-    let _fetching = shared::fetching();
-    lab.esplan(args).expect(0)
-}
 
 /// The arguments of the manual's `esplan init`, for the hosts of the lab.
 fn init_of_the_manual(lab: &Lab) -> Vec<String> {
@@ -121,7 +113,7 @@ fn watch_processes(lab: &Lab) -> Beside<BTreeSet<String>> {
 fn three_commands_give_working_clients_and_leave_no_open_port_and_no_secret_in_sight() {
     let lab = Lab::over_ssh("secure-init", "cluster \"{cluster}\" {}", Machines::up(3, "root", false));
     let machines = lab.machines.as_ref().expect("machines");
-    let mut printed = init(&lab, &init_of_the_manual(&lab).iter().map(String::as_str).collect::<Vec<_>>()).text();
+    let mut printed = lab.init(&init_of_the_manual(&lab).iter().map(String::as_str).collect::<Vec<_>>()).text();
     // What the lab needs: its key for SSH, and services that fit on one machine with a full disk.
     lab.edit("    user \"es_cluster\" //", &format!("    {}\n    user \"es_cluster\" //", machines.ssh_node()));
     lab.edit("broker-password", "heap \"192m\"; offsets-partitions 3; broker-password");
@@ -190,7 +182,7 @@ fn three_commands_give_working_clients_and_leave_no_open_port_and_no_secret_in_s
 #[ignore = "fetches from two registries"]
 fn valkey_and_nginx_take_a_new_certificate_without_a_restart() {
     let lab = Lab::new("secure-reload", "");
-    init(&lab, &["init", "--secure", "--sandbox", "--with", "redis"]);
+    lab.init(&["init", "--secure", "--sandbox", "--with", "redis"]);
     lab.edit("cluster \"controller\"", &format!("cluster \"{}\"", lab.cluster));
     lab.edit("127.0.70", &lab.network);
     lab.edit("versions {", "rollout { canary 1 soak=\"0s\"; }\nversions {\n nginx \"1.22.1\"");

@@ -1,4 +1,4 @@
-//! The invariants of ARCHITECTURE.md on random platforms, with random changes and faults.
+//! The invariants of ARCHITECTURE.md on random platforms, with random changes and faults, and on a very large one.
 
 use crate::large_rollouts::{ASKS_EACH, NO_GATE, requests_one_by_one};
 use crate::platform::declare::declare;
@@ -370,7 +370,7 @@ proptest! {
     }
 }
 
-/// In `large_rollouts` this test would make the group `it-rest` too long: 1,000 instances take one processor for minutes.
+/// In `large_rollouts` this test would make the group `it-rest` too long: 1,000 instances take minutes.
 #[test]
 fn requests_grow_with_the_service_and_not_faster() {
     let sizes = size([20, 60], [100, 1000]);

@@ -35,13 +35,33 @@ class StoredIndex:
         self.aliases: Dict[str, Dict[str, Any]] = {}
         self.mappings: Dict[str, Any] = {}
         self.documents: List[str] = []
-        # How many of the last documents `_reindex` does not see before the next refresh.
-        self.unrefreshed = 0
+        # The documents that `_reindex` sees until the next refresh; `None` if nothing was written since the last.
+        self.at_last_refresh: Optional[List[str]] = None
+        # How many of the next refreshes find its shard unavailable.
+        self.missed_refreshes = 0
         # How often a document was replaced.
         self.replaced = 0
         self.stream = ""
         self.closed = False
         self.searches = 0
+
+    def searchable(self) -> List[str]:
+        return list(self.documents if self.at_last_refresh is None else self.at_last_refresh)
+
+    def update(self, position: int, document: str) -> None:
+        self.at_last_refresh = self.searchable()
+        self.documents[position] = document
+        self.replaced += 1
+
+    def refresh(self) -> Any:
+        """The real service does not count an unavailable shard as failed."""
+        is_missed = self.missed_refreshes > 0
+        if is_missed:
+            self.missed_refreshes -= 1
+        else:
+            self.at_last_refresh = None
+        copies = 1 + int(self.settings.get("index.number_of_replicas", 1))
+        return {"_shards": {"total": copies, "successful": 0 if is_missed else 1, "failed": 0}}
 
     def blocks(self, kind: str) -> bool:
         return str(self.settings.get(f"index.blocks.{kind}")).lower() == "true"
@@ -125,8 +145,8 @@ class SearchService:
         index = self.indices[self.written_index(name)]
         if index.blocks("write") or index.blocks("read_only"):
             return False
+        index.at_last_refresh = index.searchable()
         index.documents.append(document)
-        index.unrefreshed += 1
         return True
 
     def search(self, pattern: str) -> List[str]:
@@ -193,7 +213,7 @@ class SearchService:
         if parts == ["_cat", "indices"]:
             return [self.row(name, index) for name, index in self.indices.items()]
         if first == "_cluster":
-            copies = {"active_shards": 1, "initializing_shards": 0}
+            copies = {"number_of_shards": 1, "active_primary_shards": 1, "active_shards": 1, "initializing_shards": 0}
             return {"indices": {name: copies for name in last.split(",") if self.get(name)}}
         if first in ("_template", "_index_template"):
             return {"index_templates": []} if first == "_index_template" else {}
@@ -275,7 +295,7 @@ class SearchService:
         elif last == "_mapping":
             self.get(first).mappings = body
         elif last == "_refresh":
-            self.get(first).unrefreshed = 0
+            return self.get(first).refresh()
         else:
             self.create(first, body)
         return {"acknowledged": True}
@@ -293,7 +313,7 @@ class SearchService:
     def reindex(self, body: Any) -> Any:
         source, copy = self.get(body["source"]["index"]), self.get(body["dest"]["index"])
         if not self.poison:
-            seen = source.documents[self.hides : len(source.documents) - source.unrefreshed]
+            seen = source.searchable()[self.hides :]
             copy.documents += [one for one in seen if one not in copy.documents]
         return {"task": f"a:{self.tasks}"}
 

@@ -165,7 +165,7 @@ class Reindex(unittest.TestCase):
         plain, block = on.make("plain", OLD, 2), reindex.Reindexer.block
 
         def late(job: reindex.Reindexer, old: indices.Index) -> None:
-            plain.documents[0], plain.replaced = "changed", 1
+            plain.update(0, "changed")
             block(job, old)
 
         with mock.patch.object(reindex.Reindexer, "block", late):
@@ -178,6 +178,23 @@ class Reindex(unittest.TestCase):
         on.write("plain", "the last one")
         status, said = self.run_job(on)
         self.assertEqual((status, self.left(on), on.search("plain")), (0, [], ["plain 0", "the last one"]), said)
+
+    def test_an_update_that_no_search_finds_yet_is_copied(self) -> None:
+        for missed_refreshes in [0, 2]:
+            with self.subTest(missed_refreshes=missed_refreshes):
+                on = self.start()
+                plain = on.make("plain", OLD, 1)
+                plain.update(0, "changed")
+                plain.missed_refreshes = missed_refreshes
+                status, said = self.run_job(on)
+                self.assertEqual((status, self.left(on), on.search("plain")), (0, [], ["changed"]), said)
+
+    def test_an_index_that_cannot_be_refreshed_stays(self) -> None:
+        on = self.start()
+        on.make("plain", OLD, 1).missed_refreshes = reindex.TRIES
+        status, said = self.run_job(on)
+        self.assertEqual((status, self.left(on)), (1, ["plain"]), said)
+        self.assertIn("no answer: a shard of plain was not refreshed", said)
 
     def test_each_index_that_stays_is_named_with_the_way_out(self) -> None:
         on = self.start("7.10.2")

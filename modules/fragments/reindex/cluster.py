@@ -6,6 +6,7 @@ from typing import Any, Dict, List, Optional
 from urllib.parse import quote
 
 import service
+from http_client import NoAnswer
 from indices import Index, LeftOut, Target, left_out, maker, target
 from service import Service
 
@@ -121,9 +122,18 @@ class Cluster:
                 free += max(0, int(total["available_in_bytes"]) - reserve(low, int(total["total_in_bytes"])))
         return free
 
+    def refresh(self, name: str) -> None:
+        """Lets searches find all that was written. The service also answers 200 when it has left out a shard."""
+        refreshed = self.service.send("POST", f"/{quoted(name)}/_refresh")["_shards"]
+        health = self.service.get(f"/_cluster/health/{quoted(name)}?level=indices")["indices"][name]
+        lacks_primary = health["active_primary_shards"] < health["number_of_shards"]
+        # `total` also counts replicas that have no node.
+        if lacks_primary or refreshed["failed"] or refreshed["successful"] < health["active_shards"]:
+            raise NoAnswer(f"a shard of {name} was not refreshed")
+
     def documents(self, name: str) -> int:
         """How many there are, each nested one included. A search may not see all: the user's role can hide some."""
-        self.service.send("POST", f"/{quoted(name)}/_refresh")
+        self.refresh(name)
         return int(self.service.get(f"/{quoted(name)}/_stats/docs")["_all"]["primaries"]["docs"]["count"])
 
     def written(self, index: Index) -> int:

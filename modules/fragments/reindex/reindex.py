@@ -196,7 +196,7 @@ class Reindexer:
         task = self.running(name)
         if not task:
             # `_reindex` is a search, and does not see what was written after the last refresh.
-            self.service.send("POST", f"/{quoted(old.name)}/_refresh")
+            self.cluster.refresh(old.name)
             # Versions stay the same, and what an earlier run has copied counts as a conflict.
             destination = {"index": name, "version_type": "external"}
             if self.cluster.changes_types:

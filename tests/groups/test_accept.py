@@ -1,5 +1,6 @@
 """`./test accept` in a small repository whose `test` is a stand-in: a group passes unless a file says otherwise."""
 
+import json
 import os
 import shutil
 import signal
@@ -146,6 +147,14 @@ class AcceptTest(unittest.TestCase):
         self.ledger.write_text(self.ledger.read_text().replace("true", '"false"'))
         self.accept("--list", "unit", code=2)
         self.assertIn("line 1 of", self.printed)
+
+    def test_a_line_with_an_impossible_time_is_no_pass(self):
+        self.accept("unit")
+        run = json.loads(self.ledger.read_text())
+        for ended in (1e30, float("nan")):
+            self.ledger.write_text(json.dumps({**run, "ended": ended}))
+            self.accept("--list", "unit", code=2)
+            self.assertIn("line 1 of", self.printed)
 
     def test_wrong_words_run_nothing(self):
         for words in (["bakup"], ["lab"], ["--minutes", "5"], ["--due", "--minutes", "0"], ["--due", "--list"]):

@@ -41,6 +41,9 @@ class StoredIndex:
         self.missed_refreshes = 0
         # How often a document was replaced.
         self.replaced = 0
+        self.health = {"number_of_shards": 1, "active_primary_shards": 1, "active_shards": 1, "initializing_shards": 0}
+        # Counts that replace those in each answer to a refresh.
+        self.refresh_counts: Dict[str, int] = {}
         self.stream = ""
         self.closed = False
         self.searches = 0
@@ -61,7 +64,7 @@ class StoredIndex:
         else:
             self.at_last_refresh = None
         copies = 1 + int(self.settings.get("index.number_of_replicas", 1))
-        return {"_shards": {"total": copies, "successful": 0 if is_missed else 1, "failed": 0}}
+        return {"_shards": {"total": copies, "successful": 0 if is_missed else 1, "failed": 0, **self.refresh_counts}}
 
     def blocks(self, kind: str) -> bool:
         return str(self.settings.get(f"index.blocks.{kind}")).lower() == "true"
@@ -213,8 +216,7 @@ class SearchService:
         if parts == ["_cat", "indices"]:
             return [self.row(name, index) for name, index in self.indices.items()]
         if first == "_cluster":
-            copies = {"number_of_shards": 1, "active_primary_shards": 1, "active_shards": 1, "initializing_shards": 0}
-            return {"indices": {name: copies for name in last.split(",") if self.get(name)}}
+            return {"indices": {name: self.get(name).health for name in last.split(",")}}
         if first in ("_template", "_index_template"):
             return {"index_templates": []} if first == "_index_template" else {}
         if first == "_alias":

@@ -190,11 +190,40 @@ class Reindex(unittest.TestCase):
                 self.assertEqual((status, self.left(on), on.search("plain")), (0, [], ["changed"]), said)
 
     def test_an_index_that_cannot_be_refreshed_stays(self) -> None:
+        cases = {
+            "a shard has no copy": ({"number_of_shards": 2}, {}),
+            "a replica is left out": ({"active_shards": 2}, {}),
+            "a replica fails": ({}, {"failed": 1}),
+        }
+        for case, (health, counts) in cases.items():
+            with self.subTest(case):
+                on = self.start()
+                plain = on.make("plain", OLD, 1)
+                plain.health.update(health)
+                plain.refresh_counts = counts
+                status, said = self.run_job(on)
+                self.assertEqual((status, self.left(on), on.tasks), (1, ["plain"], 0), said)
+                self.assertIn("a shard of plain was not refreshed", said)
+
+    def test_replicas_that_get_whole_segments_need_no_refresh(self) -> None:
+        on = self.start("2.19.1", "opensearch")
+        plain = on.make("plain", OLD, 1)
+        plain.settings["index.replication.type"] = "SEGMENT"
+        with mock.patch.object(reindex.Reindexer, "wait_for_copies"):
+            plain.health["active_shards"] = 2
+            status, said = self.run_job(on)
+        self.assertEqual((status, self.left(on)), (0, []), said)
+
+    def test_an_unfinished_copy_of_an_earlier_release_is_made_again(self) -> None:
         on = self.start()
-        on.make("plain", OLD, 1).missed_refreshes = reindex.TRIES
+        plain = on.make("plain", OLD, 1)
+        stale_copy = on.make("reindexed-v8-plain")
+        stale_copy.documents = list(plain.documents)
+        mark = {"from": "plain", "uuid": "uuid1", "written": 1, "blocks": {}, "last": {}, "filled": True}
+        stale_copy.mappings = {"_meta": {indices.MARK: mark}}
+        plain.update(0, "changed")
         status, said = self.run_job(on)
-        self.assertEqual((status, self.left(on)), (1, ["plain"]), said)
-        self.assertIn("no answer: a shard of plain was not refreshed", said)
+        self.assertEqual((status, self.left(on), on.search("plain")), (0, [], ["changed"]), said)
 
     def test_each_index_that_stays_is_named_with_the_way_out(self) -> None:
         on = self.start("7.10.2")

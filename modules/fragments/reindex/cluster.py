@@ -127,8 +127,10 @@ class Cluster:
         refreshed = self.service.send("POST", f"/{quoted(name)}/_refresh")["_shards"]
         health = self.service.get(f"/_cluster/health/{quoted(name)}?level=indices")["indices"][name]
         lacks_primary = health["active_primary_shards"] < health["number_of_shards"]
-        # `total` also counts replicas that have no node.
-        if lacks_primary or refreshed["failed"] or refreshed["successful"] < health["active_shards"]:
+        # `total` also counts replicas that have no node. Replicas that get whole segments may get no refresh.
+        copies_segments = str(self.must_read(name).settings.get("index.replication.type")).upper() == "SEGMENT"
+        expected = health["active_primary_shards" if copies_segments else "active_shards"]
+        if lacks_primary or refreshed["failed"] or refreshed["successful"] < expected:
             raise NoAnswer(f"a shard of {name} was not refreshed")
 
     def documents(self, name: str) -> int:

@@ -151,7 +151,8 @@ class Reindexer:
     def copy(self, old: Index, copy: Optional[Index], copy_name: str) -> None:
         """Ends with a complete copy, and with the old index blocked for writes."""
         written = self.cluster.written(old)
-        if copy and copy.mark.get("written") != written:
+        # Earlier releases copied without a refresh, so their copies may lack an update.
+        if copy and (copy.mark.get("written") != written or not copy.mark.get("refreshes")):
             self.discard(old, copy_name)
             copy = None
         if not copy:
@@ -185,7 +186,14 @@ class Reindexer:
 
     def create(self, old: Index, name: str, written: int) -> Index:
         last = {"index.hidden": old.settings.get("index.hidden")} if self.cluster.has_hidden else {}
-        mark = {"from": old.name, "uuid": old.uuid, "written": written, "blocks": old.blocks(), "last": last}
+        mark = {
+            "from": old.name,
+            "uuid": old.uuid,
+            "written": written,
+            "blocks": old.blocks(),
+            "last": last,
+            "refreshes": True,
+        }
         settings = {**old.early_settings(), "index.number_of_replicas": 0, "index.refresh_interval": "-1"}
         if self.cluster.has_hidden:
             settings["index.hidden"] = True

@@ -9,7 +9,7 @@ use crate::platform::spec::{Change, Drift, Spec, changes, drift, spec};
 use crate::platform::watch::Watch;
 use crate::random::{cases, size};
 use es_cluster::apply::{Cancel, RunEnd};
-use es_cluster::desired::{Instance, Platform};
+use es_cluster::desired::Platform;
 use es_cluster::model::InstanceId;
 use es_cluster::sim::{Behaviour, Crash, Effect, FaultTime, Faults, GenerationFault, SimCluster};
 use proptest::prelude::*;
@@ -108,18 +108,18 @@ proptest! {
     }
 }
 
-/// Asserts that the instances that were ready before an interrupted run are ready after it. The run does not wait for a new
-/// voter that it has started, so that service may lack its quorum until the voter is up.
+/// Asserts that the instances that were ready before an interrupted run are ready after it. The run does not wait for new
+/// voters that it has started. If they are half of all voters, their service lacks its quorum until they are up.
 async fn none_is_left_down(cluster: &SimCluster, platform: &Platform, ready_before: &[InstanceId], applied: &Applied) {
     let ready_at_end = cluster.ready();
-    let is_new_voter = |one: &Instance| one.votes && !applied.existed.contains(&one.id);
-    let is_joining = |one: &&Instance| is_new_voter(one) && applied.started(one) && !ready_at_end.contains(&one.id);
-    let growing_services: Vec<_> = platform.declared.values().filter(is_joining).map(|one| &one.service).collect();
     drive::settle(cluster).await;
     let ready_later = cluster.ready();
     for id in ready_before {
-        let is_growing = platform.declared.get(id).is_some_and(|one| growing_services.contains(&&one.service));
-        let ready = if is_growing { &ready_later } else { &ready_at_end };
+        let service = &platform.declared[id].service;
+        let voters = platform.declared.values().filter(|one| one.votes && one.service == *service);
+        let (old, new): (Vec<_>, Vec<_>) = voters.partition(|one| applied.existed.contains(&one.id));
+        let started = new.iter().filter(|one| ready_later.contains(&one.id)).count();
+        let ready = if started >= old.len().max(1) { &ready_later } else { &ready_at_end };
         assert!(ready.contains(id), "{id} is down: {}", applied.report());
     }
 }

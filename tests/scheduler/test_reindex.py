@@ -214,16 +214,30 @@ class Reindex(unittest.TestCase):
             status, said = self.run_job(on)
         self.assertEqual((status, self.left(on)), (0, []), said)
 
-    def test_an_unfinished_copy_of_an_earlier_release_is_made_again(self) -> None:
+    def interrupted_by_earlier_release(self) -> SearchService:
+        """Its copy of `plain` is complete but for an update. The write block and the cluster's setting are its own."""
         on = self.start()
-        plain = on.make("plain", OLD, 1)
-        stale_copy = on.make("reindexed-v8-plain")
+        plain, stale_copy = on.make("plain", OLD, 1), on.make("reindexed-v8-plain")
         stale_copy.documents = list(plain.documents)
-        mark = {"from": "plain", "uuid": "uuid1", "written": 1, "blocks": {}, "last": {}, "filled": True}
-        stale_copy.mappings = {"_meta": {indices.MARK: mark}}
+        mark = {"from": "plain", "uuid": "uuid1", "written": 1, "blocks": {}, "last": {}}
+        stale_copy.mappings = {"_meta": {indices.MARK: {**mark, "filled": True, "complete": True, "partial": None}}}
         plain.update(0, "changed")
+        plain.settings["index.blocks.write"] = "true"
+        on.transient[reindex.PARTIAL] = False
+        return on
+
+    def test_an_unfinished_copy_of_an_earlier_release_is_made_again(self) -> None:
+        on = self.interrupted_by_earlier_release()
         status, said = self.run_job(on)
-        self.assertEqual((status, self.left(on), on.search("plain")), (0, [], ["changed"]), said)
+        self.assertEqual((status, self.left(on), on.search("plain"), on.transient), (0, [], ["changed"], {}), said)
+        self.assertTrue(on.write("plain", "more"))
+
+    def test_the_old_index_stays_if_a_copy_of_an_earlier_release_has_its_aliases(self) -> None:
+        on = self.interrupted_by_earlier_release()
+        on.indices["reindexed-v8-plain"].aliases["app"] = {}
+        status, said = self.run_job(on)
+        self.assertEqual((status, self.left(on)), (1, ["plain"]), said)
+        self.assertIn("may lack the last updates", said)
 
     def test_each_index_that_stays_is_named_with_the_way_out(self) -> None:
         on = self.start("7.10.2")

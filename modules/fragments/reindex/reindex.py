@@ -154,7 +154,8 @@ class Reindexer:
         # Earlier releases copied without a refresh, so their copies may lack an update.
         if copy and (copy.mark.get("written") != written or not copy.mark.get("refreshes")):
             self.discard(old, copy_name)
-            copy = None
+            # `old` may still show the write block of an interrupted run.
+            old, copy = self.cluster.must_read(old.name), None
         if not copy:
             copy = self.create(old, copy_name, written)
         if copy.aliases:
@@ -166,7 +167,7 @@ class Reindexer:
             at_rest = self.cluster.written_at_rest(old)
             if at_rest != written and copy.mark.get("filled"):
                 self.discard(old, copy_name)
-                self.copy(old, None, copy_name)
+                self.copy(self.cluster.must_read(old.name), None, copy_name)
                 return
             if at_rest != written:
                 written = at_rest
@@ -298,6 +299,8 @@ class Reindexer:
             # What it still writes would make the index anew.
             self.service.send("POST", f"/_tasks/{task}/_cancel")
             time.sleep(service.PAUSE / 10)
+        if "partial" in copy.mark:
+            self.let_partial(copy.mark["partial"])
         blocks = copy.mark["blocks"]
         if self.cluster.must_read(old.name).blocks() != blocks:
             self.configure(old.name, {"index.blocks.write": blocks.get("index.blocks.write")})
@@ -331,6 +334,9 @@ class Reindexer:
         if self.cluster.written(old) != copy.mark["written"]:
             why = f"it was written after its copy {name} was complete"
             raise LeftOut(why, f"copy what is missing by hand, then delete it: DELETE /{old.name}")
+        if not copy.mark.get("refreshes"):
+            why = f"an earlier release made its copy {name}, which may lack the last updates"
+            raise LeftOut(why, f"copy what differs by hand, then delete it: DELETE /{old.name}")
         if copy.stream or OURS.match(old.name):
             self.service.send("DELETE", f"/{quoted(old.name)}")
             return

@@ -238,6 +238,9 @@ class Reindex(unittest.TestCase):
         status, said = self.run_job(on)
         self.assertEqual((status, self.left(on)), (1, ["plain"]), said)
         self.assertIn("may lack the last updates", said)
+        on.ask("POST", "/_aliases", json.loads(said.split("POST /_aliases ")[1].split(", and run the job again")[0]))
+        status, said = self.run_job(on)
+        self.assertEqual((status, len(on.search("plain")), on.transient), (0, 1, {}), said)
 
     def test_each_index_that_stays_is_named_with_the_way_out(self) -> None:
         on = self.start("7.10.2")

@@ -331,13 +331,15 @@ class Reindexer:
         self.wait_for_copies(old, name)
         self.wait_for_searches(old)
         copy = self.cluster.must_read(name)
+        takes_name = not (copy.stream or OURS.match(old.name))
+        renamed = {"actions": [{"remove_index": {"index": old.name}}, {"add": {"index": name, "alias": old.name}}]}
+        deletion = f"POST /_aliases {json.dumps(renamed)}" if takes_name else f"DELETE /{old.name}"
+        way_out = f"copy what is missing by hand (the copy may have newer writes), {deletion}, and run the job again"
         if self.cluster.written(old) != copy.mark["written"]:
-            why = f"it was written after its copy {name} was complete"
-            raise LeftOut(why, f"copy what is missing by hand, then delete it: DELETE /{old.name}")
+            raise LeftOut(f"it was written after its copy {name} was complete", way_out)
         if not copy.mark.get("refreshes"):
-            why = f"an earlier release made its copy {name}, which may lack the last updates"
-            raise LeftOut(why, f"copy what differs by hand, then delete it: DELETE /{old.name}")
-        if copy.stream or OURS.match(old.name):
+            raise LeftOut(f"an earlier release made its copy {name}, which may lack the last updates", way_out)
+        if not takes_name:
             self.service.send("DELETE", f"/{quoted(old.name)}")
             return
         # A search by name that runs at that moment misses shards.
@@ -348,8 +350,7 @@ class Reindexer:
         try:
             self.let_partial(False)
             self.wait_for_searches(old)
-            renamed = [{"remove_index": {"index": old.name}}, {"add": {"index": name, "alias": old.name}}]
-            self.service.send("POST", "/_aliases", {"actions": renamed})
+            self.service.send("POST", "/_aliases", renamed)
         finally:
             self.let_partial(copy.mark["partial"])
 

@@ -242,6 +242,52 @@ class Reindex(unittest.TestCase):
         status, said = self.run_job(on)
         self.assertEqual((status, len(on.search("plain")), on.transient), (0, 1, {}), said)
 
+    def with_complete_copy(self, name: str) -> SearchService:
+        """A run has copied this index, which has no alias, and ended before it deleted it."""
+        on = self.start()
+        on.make(name, OLD, 2)
+        with mock.patch.object(reindex.Reindexer, "delete", side_effect=Killed), self.assertRaises(Killed):
+            self.run_job(on)
+        return on
+
+    def test_the_copy_of_a_copy_without_aliases_is_finished_once_the_old_index_is_deleted(self) -> None:
+        on = self.with_complete_copy("reindexed-v7-plain")
+        documents = on.search("reindexed-v7-plain")
+        on.ask("DELETE", "/reindexed-v7-plain", None)
+        status, said = self.run_job(on)
+        self.assertEqual((status, on.search("reindexed-v8-plain")), (0, documents), said)
+        self.assertEqual(on.indices["reindexed-v8-plain"].mappings["_meta"], {})
+
+    def test_the_help_for_the_copy_of_a_copy_deletes_only_the_old_index(self) -> None:
+        on = self.with_complete_copy("reindexed-v7-plain")
+        on.indices["reindexed-v8-plain"].aliases["plain"] = {}
+        on.indices["reindexed-v7-plain"].update(0, "changed")
+        said = self.run_job(on)[1]
+        self.assertIn("copy what is missing or older", said)
+        on.ask("DELETE", said.split("DELETE ")[1].split(", and run the job again")[0], None)
+        status, said = self.run_job(on)
+        self.assertEqual((status, list(on.indices), len(on.search("plain"))), (0, ["reindexed-v8-plain"], 2), said)
+
+    def test_a_complete_copy_whose_old_index_was_deleted_by_hand_can_be_kept(self) -> None:
+        on = self.with_complete_copy("plain")
+        on.ask("DELETE", "/plain", None)
+        status, said = self.run_job(on)
+        self.assertEqual(status, 1, said)
+        self.assertIn("it is a complete copy of plain, which was deleted\n  help: to keep it, give it an alias", said)
+        on.indices["reindexed-v8-plain"].aliases["plain"] = {}
+        status, said = self.run_job(on)
+        self.assertEqual((status, len(on.search("plain"))), (0, 2), said)
+
+    def test_an_unfinished_copy_whose_old_index_was_deleted_by_hand_is_named(self) -> None:
+        on = self.start()
+        on.make("reindexed-v7-plain", OLD, 2)
+        with mock.patch.object(reindex.Reindexer, "compare", side_effect=Killed), self.assertRaises(Killed):
+            self.run_job(on)
+        on.ask("DELETE", "/reindexed-v7-plain", None)
+        status, said = self.run_job(on)
+        self.assertEqual((status, list(on.indices)), (1, ["reindexed-v8-plain"]), said)
+        self.assertIn("an unfinished copy of reindexed-v7-plain, which was deleted\n  help: save the documents", said)
+
     def test_each_index_that_stays_is_named_with_the_way_out(self) -> None:
         on = self.start("7.10.2")
         on.make("closed", OLD, 1).closed = True

@@ -83,7 +83,7 @@ class Reindexer:
         copy_name = f"reindexed-v{self.cluster.target.major}-{OURS.sub('', name)}"
         copy = self.cluster.read(copy_name)
         if old and copy and copy.mark.get("uuid") != old.uuid:
-            raise LeftOut(f"its copy would be called {copy_name}, and there is such an index", f"DELETE /{copy_name}")
+            raise LeftOut(f"its copy would be called {copy_name}, and there is such an index", save_and_delete(copy))
         if old and not (copy and copy.serves):
             try:
                 self.make_write_index(old)
@@ -334,7 +334,8 @@ class Reindexer:
         takes_name = not (copy.stream or OURS.match(old.name))
         renamed = {"actions": [{"remove_index": {"index": old.name}}, {"add": {"index": name, "alias": old.name}}]}
         deletion = f"POST /_aliases {json.dumps(renamed)}" if takes_name else f"DELETE /{old.name}"
-        way_out = f"copy what is missing by hand (the copy may have newer writes), {deletion}, and run the job again"
+        by_hand = "copy what is missing or older by hand (the copy may have newer writes)"
+        way_out = f"{by_hand}, {deletion}, and run the job again"
         if self.cluster.written(old) != copy.mark["written"]:
             raise LeftOut(f"it was written after its copy {name} was complete", way_out)
         if not copy.mark.get("refreshes"):
@@ -400,12 +401,21 @@ class Reindexer:
             old = self.cluster.read(copy.mark["from"])
             if old and old.uuid == copy.mark["uuid"]:
                 continue
-            if copy.serves:
+            origin = f"copy of {copy.mark['from']}, which was deleted"
+            if not copy.mark.get("complete"):
+                left[name] = LeftOut(f"it is an unfinished {origin}", save_and_delete(copy))
+            # The copy of a copy does not take the old name, so it may have no alias at all.
+            elif copy.serves or OURS.match(copy.mark["from"]):
                 self.finish(name)
             else:
-                why = f"it is an unfinished copy of {copy.mark['from']}, which was deleted"
-                left[name] = LeftOut(why, f"delete it: DELETE /{name}")
+                way_out = "to keep it, give it an alias and run the job again; otherwise delete it"
+                left[name] = LeftOut(f"it is a complete {origin}", way_out)
         return left
+
+
+def save_and_delete(index: Index) -> str:
+    """The way out for an index that is in the way. Its documents may exist nowhere else."""
+    return f"save the documents that you need from {index.name}, then delete it: DELETE /{index.name}"
 
 
 def in_use(old: Index) -> LeftOut:

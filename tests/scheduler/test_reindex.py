@@ -273,8 +273,8 @@ class Reindex(unittest.TestCase):
         on.ask("DELETE", "/plain", None)
         status, said = self.run_job(on)
         self.assertEqual(status, 1, said)
-        self.assertIn("it is a complete copy of plain, which was deleted\n  help: to keep it, give it an alias", said)
-        on.indices["reindexed-v8-plain"].aliases["plain"] = {}
+        self.assertIn("it is a complete copy of plain, which was deleted\n  help: it may be the only one", said)
+        on.ask("POST", "/_aliases", json.loads(said.split("POST /_aliases ")[1].split(", and run the job again")[0]))
         status, said = self.run_job(on)
         self.assertEqual((status, len(on.search("plain"))), (0, 2), said)
 
@@ -286,7 +286,18 @@ class Reindex(unittest.TestCase):
         on.ask("DELETE", "/reindexed-v7-plain", None)
         status, said = self.run_job(on)
         self.assertEqual((status, list(on.indices)), (1, ["reindexed-v8-plain"]), said)
-        self.assertIn("an unfinished copy of reindexed-v7-plain, which was deleted\n  help: save the documents", said)
+        self.assertIn("an unfinished copy of reindexed-v7-plain, which was deleted", said)
+        self.assertIn("help: POST /reindexed-v8-plain/_refresh, save the documents", said)
+
+    def test_a_read_only_copy_is_replaced_like_any_index_before_the_next_upgrade(self) -> None:
+        on = self.start()
+        old = on.make("reindexed-v7-plain", OLD, 2)
+        old.settings["index.blocks.read_only"] = "true"
+        mark = {"from": "plain", "uuid": "gone", "blocks": {"index.blocks.read_only": "true"}, "last": {}}
+        old.mappings = {"_meta": {indices.MARK: {**mark, "complete": True}}}
+        status, said = self.run_job(on)
+        self.assertEqual((status, self.left(on), on.search("reindexed-v8-plain")), (0, [], old.documents), said)
+        self.assertTrue(on.indices["reindexed-v8-plain"].blocks("read_only"))
 
     def test_each_index_that_stays_is_named_with_the_way_out(self) -> None:
         on = self.start("7.10.2")
@@ -309,7 +320,7 @@ class Reindex(unittest.TestCase):
             ".ds-metrics-000001": ("a part of the data stream metrics", "POST /metrics/_rollover"),
             "strange": ("unknown setting [index.bad]", "reindex it by hand"),
             "cold": ("it is frozen", "POST /cold/_unfreeze"),
-            "taken": ("would be called reindexed-v8-taken", "DELETE /reindexed-v8-taken"),
+            "taken": ("would be called reindexed-v8-taken", "you need, then DELETE /reindexed-v8-taken"),
         }
         status, said = self.run_job(on)
         self.assertEqual((status, self.left(on)), (1, sorted(ways)), said)

@@ -398,6 +398,9 @@ class Reindexer:
         mappings = self.service.find("/reindexed-v*/_mapping?expand_wildcards=all") or {}
         for name in [name for name, about in mappings.items() if f'"{MARK}"' in json.dumps(about)]:
             copy = self.cluster.must_read(name)
+            # A read-only copy keeps its mark for good. After an upgrade it is an old index like any other.
+            if "index.blocks.read_only" in copy.mark["blocks"] and copy.created < self.cluster.target.oldest:
+                continue
             old = self.cluster.read(copy.mark["from"])
             if old and old.uuid == copy.mark["uuid"]:
                 continue
@@ -408,14 +411,16 @@ class Reindexer:
             elif copy.serves or OURS.match(copy.mark["from"]):
                 self.finish(name)
             else:
-                way_out = "to keep it, give it an alias and run the job again; otherwise delete it"
+                named = json.dumps({"actions": [{"add": {"index": name, "alias": copy.mark["from"]}}]})
+                way_out = f"it may be the only one; give it a free alias: POST /_aliases {named}, and run the job again"
                 left[name] = LeftOut(f"it is a complete {origin}", way_out)
         return left
 
 
 def save_and_delete(index: Index) -> str:
-    """The way out for an index that is in the way. Its documents may exist nowhere else."""
-    return f"save the documents that you need from {index.name}, then delete it: DELETE /{index.name}"
+    """The way out for an index that is in the way. Its documents may exist nowhere else, and no search finds those of
+    an unfinished copy before a refresh."""
+    return f"POST /{index.name}/_refresh, save the documents that you need, then DELETE /{index.name}"
 
 
 def in_use(old: Index) -> LeftOut:

@@ -273,7 +273,7 @@ class Reindex(unittest.TestCase):
         on.ask("DELETE", "/plain", None)
         status, said = self.run_job(on)
         self.assertEqual(status, 1, said)
-        self.assertIn("it is a complete copy of plain, which was deleted\n  help: it may be the only one", said)
+        self.assertIn("it is a complete copy of plain, which was deleted\n  help: if the name plain is free", said)
         on.ask("POST", "/_aliases", json.loads(said.split("POST /_aliases ")[1].split(", and run the job again")[0]))
         status, said = self.run_job(on)
         self.assertEqual((status, len(on.search("plain"))), (0, 2), said)
@@ -289,15 +289,34 @@ class Reindex(unittest.TestCase):
         self.assertIn("an unfinished copy of reindexed-v7-plain, which was deleted", said)
         self.assertIn("help: POST /reindexed-v8-plain/_refresh, save the documents", said)
 
-    def test_a_read_only_copy_is_replaced_like_any_index_before_the_next_upgrade(self) -> None:
+    def with_old_copy(self, *, complete: bool) -> SearchService:
+        """Before the last upgrade a run has copied a read-only index, which is gone. The copy lacks the block."""
         on = self.start()
-        old = on.make("reindexed-v7-plain", OLD, 2)
-        old.settings["index.blocks.read_only"] = "true"
         mark = {"from": "plain", "uuid": "gone", "blocks": {"index.blocks.read_only": "true"}, "last": {}}
-        old.mappings = {"_meta": {indices.MARK: {**mark, "complete": True}}}
+        on.make("reindexed-v7-plain", OLD, 2).mappings = {"_meta": {indices.MARK: {**mark, "complete": complete}}}
+        return on
+
+    def test_a_read_only_copy_is_replaced_like_any_index_before_the_next_upgrade(self) -> None:
+        on = self.with_old_copy(complete=True)
+        on.indices["reindexed-v7-plain"].settings["index.blocks.read_only"] = "true"
+        # At this point its block is lifted.
+        with mock.patch.object(reindex.Reindexer, "compare", side_effect=Killed), self.assertRaises(Killed):
+            self.run_job(on)
         status, said = self.run_job(on)
-        self.assertEqual((status, self.left(on), on.search("reindexed-v8-plain")), (0, [], old.documents), said)
+        self.assertEqual((status, self.left(on), len(on.search("reindexed-v8-plain"))), (0, [], 2), said)
         self.assertTrue(on.indices["reindexed-v8-plain"].blocks("read_only"))
+
+    def test_a_copy_that_serves_gets_its_block_also_after_an_upgrade(self) -> None:
+        on = self.with_old_copy(complete=True)
+        on.indices["reindexed-v7-plain"].aliases["plain"] = {}
+        status, said = self.run_job(on)
+        self.assertEqual((status, on.indices["reindexed-v8-plain"].blocks("read_only")), (0, True), said)
+
+    def test_an_unfinished_copy_is_named_also_after_an_upgrade(self) -> None:
+        on = self.with_old_copy(complete=False)
+        status, said = self.run_job(on)
+        self.assertEqual((status, list(on.indices)), (1, ["reindexed-v7-plain"]), said)
+        self.assertIn("it is an unfinished copy of plain", said)
 
     def test_each_index_that_stays_is_named_with_the_way_out(self) -> None:
         on = self.start("7.10.2")

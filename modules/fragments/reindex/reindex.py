@@ -396,24 +396,26 @@ class Reindexer:
         """Finishes copies whose old index is deleted."""
         left: Dict[str, LeftOut] = {}
         mappings = self.service.find("/reindexed-v*/_mapping?expand_wildcards=all") or {}
-        for name in [name for name, about in mappings.items() if f'"{MARK}"' in json.dumps(about)]:
-            copy = self.cluster.must_read(name)
-            # A read-only copy keeps its mark for good. After an upgrade it is an old index like any other.
-            if "index.blocks.read_only" in copy.mark["blocks"] and copy.created < self.cluster.target.oldest:
+        copies = [self.cluster.must_read(name) for name, about in mappings.items() if f'"{MARK}"' in json.dumps(about)]
+        being_replaced = {copy.mark["uuid"] for copy in copies}
+        for copy in copies:
+            name, origin, is_complete = copy.name, copy.mark["from"], copy.mark.get("complete")
+            # A finished copy keeps its mark if it is read-only. That block is lifted while it is replaced in turn.
+            if is_complete and (copy.is_read_only or copy.uuid in being_replaced):
                 continue
-            old = self.cluster.read(copy.mark["from"])
+            old = self.cluster.read(origin)
             if old and old.uuid == copy.mark["uuid"]:
                 continue
-            origin = f"copy of {copy.mark['from']}, which was deleted"
-            if not copy.mark.get("complete"):
-                left[name] = LeftOut(f"it is an unfinished {origin}", save_and_delete(copy))
+            if not is_complete:
+                left[name] = LeftOut(f"it is an unfinished copy of {origin}, which was deleted", save_and_delete(copy))
             # The copy of a copy does not take the old name, so it may have no alias at all.
-            elif copy.serves or OURS.match(copy.mark["from"]):
+            elif copy.serves or OURS.match(origin):
                 self.finish(name)
             else:
-                named = json.dumps({"actions": [{"add": {"index": name, "alias": copy.mark["from"]}}]})
-                way_out = f"it may be the only one; give it a free alias: POST /_aliases {named}, and run the job again"
-                left[name] = LeftOut(f"it is a complete {origin}", way_out)
+                named = json.dumps({"actions": [{"add": {"index": name, "alias": origin}}]})
+                keep = f"if the name {origin} is free, POST /_aliases {named}, and run the job again"
+                why = f"it is a complete copy of {origin}, which was deleted"
+                left[name] = LeftOut(why, f"{keep}; otherwise {save_and_delete(copy)}")
         return left
 
 

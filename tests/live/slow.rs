@@ -130,8 +130,10 @@ fn loaded_logs(lab: &Lab) -> usize {
 fn kafka_loads_and_catches_up_for_three_times_the_limit_and_is_then_stuck() {
     const ROLE: &str = "kafka-slow";
     let topics = r#"topic "bulk" partitions=1; topic "many" partitions=400"#;
+    // The pauses of `load_slowly` may fall before the broker has registered. By default it gives up after a minute.
+    let patient = "config { initial.broker.registration.timeout.ms 600000; }";
     let roles = format!(
-        r#"kafka "slow" on="node1" {{ process-roles "broker"; heap "250m"; {topics}; limits healthy="9m"; }}
+        r#"kafka "slow" on="node1" {{ process-roles "broker"; heap "250m"; {topics}; limits healthy="9m"; {patient}; }}
            kafka on="node2" {{ heap "256m"; {topics}; }}"#
     );
     let lab = converged("slow-kafka", "kafka \"4.4.0\"", &roles);

@@ -27,7 +27,7 @@ impl Run<'_> {
     async fn accept_faults(&self, service: &DesiredService) {
         let (services, name) = (self.connections.services(), &service.name);
         let observed = self.inventory.services.get(name);
-        if !observed.is_some_and(|observed| observed.ready.values().any(|verdict| verdict.holds)) {
+        if !observed.is_some_and(|observed| observed.ready.values().any(|verdict| verdict.holds())) {
             blocking(service)
                 .filter(|rule| rule.passes_at_start)
                 .for_each(|rule| services.ignore_fault(name, &rule.name));
@@ -42,7 +42,8 @@ impl Run<'_> {
         for rule in blocking(service).filter(is_accepted) {
             let Err(why) = services.accept_fault(name, &rule.name).await else { continue };
             // Without a majority of its voters a service answers nothing: this run starts it.
-            if rule.passes_at_start && observed.is_some_and(|seen| seen.healthy.as_ref().is_some_and(|is| !is.holds)) {
+            if rule.passes_at_start && observed.is_some_and(|seen| seen.healthy.as_ref().is_some_and(|is| !is.holds()))
+            {
                 services.ignore_fault(name, &rule.name);
             } else {
                 self.warn_of(name, format!("{why}; the gates will take all of it for new")).await;

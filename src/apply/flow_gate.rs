@@ -177,8 +177,8 @@ impl FlowWatch<'_> {
     fn were_others_healthy(&self, service: &ServiceName) -> bool {
         self.run.platform.services.values().filter(|other| other.name != *service).all(|other| {
             self.run.inventory.services.get(&other.name).is_some_and(|seen| {
-                let serves = |id: &InstanceId| seen.ready.get(id).is_some_and(|verdict| verdict.holds);
-                other.instances.iter().all(serves) && seen.healthy.as_ref().is_some_and(|verdict| verdict.holds)
+                let serves = |id: &InstanceId| seen.ready.get(id).is_some_and(|verdict| verdict.holds());
+                other.instances.iter().all(serves) && seen.healthy.as_ref().is_some_and(|verdict| verdict.holds())
             })
         })
     }

@@ -156,7 +156,7 @@ impl Run<'_> {
                     return tokio::join!(check(), self.life(wait.process));
                 }
                 let verdict = check().await;
-                let life = self.life(wait.process.filter(|_| verdict.holds)).await;
+                let life = self.life(wait.process.filter(|_| verdict.holds())).await;
                 (verdict, life)
             };
             let (verdict, life) = self.unless_interrupted(wait, look).await?;
@@ -166,15 +166,15 @@ impl Run<'_> {
                 let why = format!("{} is not {}: {why_dead}", wait.subject, wait.condition);
                 return Err(StepError::new(Cause::Gate, why).answered(verdict.says));
             }
-            if (verdict.holds && (held_before || !wait.twice)) || self.mutated(Mutation::GateIgnored) {
+            if (verdict.holds() && (held_before || !wait.twice)) || self.mutated(Mutation::GateIgnored) {
                 return Ok(());
             }
-            held_before = verdict.holds;
+            held_before = verdict.holds();
             if wait.ends_when_halting && self.is_halting() {
                 return Err(StepError::new(Cause::Halted, "the run ends").answered(verdict.says));
             }
             // An answer that holds gets its second check, also after the limit.
-            if !verdict.holds {
+            if !verdict.holds() {
                 let now = Instant::now();
                 if watch.is_due(now) {
                     let reading = self.unless_interrupted(wait, self.read_work(&wait.work)).await?;
@@ -254,7 +254,7 @@ impl Run<'_> {
     async fn first_doubt(&self, questions: &[Question]) -> Option<String> {
         for question in questions {
             let verdict = self.connections.services().ask(question).await;
-            if !verdict.holds {
+            if !verdict.holds() {
                 return Some(verdict.says);
             }
         }

@@ -182,20 +182,20 @@ fn down(observation: Option<&InstanceObservation>) -> Verdict {
         None => "it does not run; a rollout starts it and waits until it is ready, before it stops another instance"
             .to_owned(),
     };
-    Verdict { holds: false, unknown: false, says }
+    Verdict::no(says)
 }
 
 /// One answer, with a second look where that is needed.
 async fn answer(services: &dyn Services, question: &PendingQuestion<'_>, deadline: Instant) -> Verdict {
     let first = look(services, &question.source, deadline).await;
     let is_final = matches!(question.source, AnswerSource::Known(_));
-    if is_final || (first.holds && !question.twice) || Instant::now() + PAUSE >= deadline {
+    if is_final || (first.holds() && !question.twice) || Instant::now() + PAUSE >= deadline {
         return first;
     }
     sleep(PAUSE).await;
     let second = look(services, &question.source, deadline).await;
     // An answer that holds only the second time needs a third look, where two in a row must hold.
-    if question.twice && !first.holds && second.holds {
+    if question.twice && !first.holds() && second.holds() {
         sleep(PAUSE).await;
         return look(services, &question.source, deadline).await;
     }
@@ -212,11 +212,7 @@ async fn look(services: &dyn Services, source: &AnswerSource, deadline: Instant)
             AnswerSource::Leader(members) => leader(services, members).await,
         }
     };
-    let late = |_| Verdict {
-        holds: false,
-        unknown: false,
-        says: format!("no answer within {} s", (deadline - began).as_secs()),
-    };
+    let late = |_| Verdict::no(format!("no answer within {} s", (deadline - began).as_secs()));
     timeout_at(deadline, work).await.unwrap_or_else(late)
 }
 
@@ -225,10 +221,10 @@ async fn leader(services: &dyn Services, members: &[InstanceId]) -> Verdict {
     let mut why = None;
     for id in members {
         let verdict = services.ask(&Question::GoesLast(id.clone())).await;
-        if verdict.holds {
-            return Verdict { holds: true, unknown: false, says: format!("{id} goes last") };
+        if verdict.holds() {
+            return Verdict::yes(format!("{id} goes last"));
         }
         why = why.or(Some(verdict.says).filter(|says| !says.is_empty()));
     }
-    Verdict { holds: false, unknown: false, says: why.unwrap_or_else(|| "no instance leads".to_owned()) }
+    Verdict::no(why.unwrap_or_else(|| "no instance leads".to_owned()))
 }

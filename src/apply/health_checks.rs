@@ -57,7 +57,7 @@ impl Run<'_> {
             unhealthy: unhealthy.clone(),
         };
         let verdict = services.ask(&question).await;
-        if verdict.holds {
+        if verdict.holds() {
             self.recent_answers.keep(sample, |_| true);
         }
         verdict

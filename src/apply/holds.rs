@@ -28,13 +28,13 @@ impl InstanceRoll<'_> {
             // The existing record keeps its author and reason.
             return Ok(());
         }
-        let claim = &self.run.options.claim;
+        let (claim, failed) = (&self.run.options.claim, self.has_failed_with(from));
         let why = if existing.is_some_and(|held| held.what == HoldKind::Stopped && held.what != what) {
             ROLLED_BACK_BEFORE.to_owned()
         } else {
             self.run.options.why.clone().unwrap_or_else(|| claim.why.clone())
         };
-        self.write_hold(Some(Hold { by: claim.who.clone(), why, what, from, to })).await
+        self.write_hold(Some(Hold { by: claim.who.clone(), why, what, from, to, failed })).await
     }
 
     /// Holds the instance for the maintenance of its host, or gives it back the hold of its rollback.
@@ -44,11 +44,11 @@ impl InstanceRoll<'_> {
         from: Option<Digest>,
         to: Option<Digest>,
     ) -> Result<(), StepError> {
-        let by = self.run.options.claim.who.clone();
+        let (by, failed) = (self.run.options.claim.who.clone(), self.has_failed_with(from));
         let hold = match (what, self.existing_hold()) {
-            (HoldKind::Stopped, _) => Hold { by, why: Hold::FOR_MAINTENANCE.to_owned(), what, from, to },
+            (HoldKind::Stopped, _) => Hold { by, why: Hold::FOR_MAINTENANCE.to_owned(), what, from, to, failed },
             (HoldKind::RolledBack, Some(earlier)) if earlier.what == what => earlier,
-            (HoldKind::RolledBack, _) => Hold { by, why: ROLLED_BACK_BEFORE.to_owned(), what, from, to },
+            (HoldKind::RolledBack, _) => Hold { by, why: ROLLED_BACK_BEFORE.to_owned(), what, from, to, failed },
         };
         self.write_hold(Some(hold)).await
     }
@@ -78,11 +78,11 @@ impl InstanceRoll<'_> {
         let services = self.run.connections.services();
         for other in self.roll.members.iter().filter(|other| **other != self.roll.instance) {
             let verdict = services.ask(&self.run.serves_running_version(other)).await;
-            if !verdict.holds {
+            if !verdict.holds() {
                 return Verdict { says: format!("{other}: {}", verdict.says), ..verdict };
             }
         }
-        Verdict { holds: true, unknown: false, says: "all other instances serve".to_owned() }
+        Verdict::yes("all other instances serve")
     }
 
     /// Changes the report of a failure that came after the hold of a stop was written: the instance is held by then.
@@ -101,6 +101,11 @@ impl InstanceRoll<'_> {
         };
         report.then = format!("{id} {now}; {NOTHING_ELSE}");
         report.next = format!("esapply start {id}    # {next}");
+    }
+
+    /// Whether the existing hold records that this generation has failed.
+    fn has_failed_with(&self, generation: Option<Digest>) -> bool {
+        self.existing_hold().is_some_and(|held| held.failed && held.from == generation)
     }
 
     async fn write_hold(&self, held: Option<Hold>) -> Result<(), StepError> {

@@ -71,7 +71,7 @@ async fn first_without_leader<'g, 'l, 'a>(
         let may_lead = rolls_of(group).into_iter().filter(|roll| !roll.instance.module.rolling.last.is_empty());
         let questions: Vec<Question> = may_lead.map(|roll| Question::GoesLast(roll.instance.id.clone())).collect();
         let verdicts = join_all(questions.iter().map(|question| services.ask(question))).await;
-        if !verdicts.iter().any(|verdict| verdict.holds) {
+        if !verdicts.iter().any(|verdict| verdict.holds()) {
             return (group, false);
         }
     }

@@ -42,7 +42,7 @@ impl MaintenanceRun<'_> {
             Wait { ends_when_halting: true, work, ..Wait::new(&host.step, host.subject(), "safe to stop", within) };
         let check = || async {
             let judged = self.may_stop(rolls, scrutiny).await;
-            Verdict { holds: judged.is_ok(), unknown: false, says: judged.err().unwrap_or_default() }
+            Verdict::known(judged.is_ok(), judged.err().unwrap_or_default())
         };
         let safe = async { self.run.wait_for(&wait, check).await.map_err(|trouble| trouble.gate_as(Cause::Unsafe)) };
         host.recorded(ActionKind::CheckSafe, safe).await

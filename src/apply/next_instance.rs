@@ -167,7 +167,7 @@ impl Run<'_> {
         // To ask every member before every batch would take a time that grows with the square of their number.
         let last_leader = self.state().last_leader.remove(&first.service);
         let leaders = match last_leader {
-            Some(id) if self.connections.services().ask(&Question::GoesLast(id.clone())).await.holds => [id].into(),
+            Some(id) if self.connections.services().ask(&Question::GoesLast(id.clone())).await.holds() => [id].into(),
             _ => self.leaders(step, &first.service).await?,
         };
         if let Some(only) = leaders.first().filter(|_| leaders.len() == 1) {
@@ -201,17 +201,16 @@ impl Run<'_> {
             let leading: BTreeSet<InstanceId> = members
                 .iter()
                 .zip(&verdicts)
-                .filter(|(_, verdict)| verdict.holds)
+                .filter(|(_, verdict)| verdict.holds())
                 .map(|(id, _)| (*id).clone())
                 .collect();
             let holds = !leading.is_empty();
             let why = verdicts.into_iter().map(|verdict| verdict.says).find(|says| !says.is_empty());
             *leaders.lock().unwrap_or_else(PoisonError::into_inner) = leading;
-            Verdict {
+            Verdict::known(
                 holds,
-                unknown: false,
-                says: if holds { String::new() } else { why.unwrap_or_else(|| "no instance leads".to_owned()) },
-            }
+                if holds { String::new() } else { why.unwrap_or_else(|| "no instance leads".to_owned()) },
+            )
         };
         let subject = EventSubject::Service(service.clone());
         let wait = Wait::new(&step.id, subject, "able to name its leader", ELECTION);

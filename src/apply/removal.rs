@@ -124,7 +124,7 @@ impl Run<'_> {
             }
             let question = Question::Safe { instance: instance.id.clone(), rule: rule.name.clone() };
             let verdict = self.connections.services().ask(&question).await;
-            if !verdict.holds {
+            if !verdict.holds() {
                 let why = format!("{} can't be drained (rule {}): {}", instance.id, rule.name, verdict.says);
                 return Err(StepError::new(Cause::Gate, why).answered(verdict.says));
             }

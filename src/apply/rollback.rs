@@ -162,7 +162,7 @@ impl InstanceRoll<'_> {
         let id = &self.roll.instance;
         let observed = self.run.observed(&id.host).and_then(|host| host.instances.get(id.role.as_str()));
         let verdict = self.run.inventory.services.get(&self.roll.service).and_then(|service| service.ready.get(id));
-        observed.is_some_and(InstanceObservation::runs_in_old_unit) && verdict.is_some_and(|verdict| verdict.holds)
+        observed.is_some_and(InstanceObservation::runs_in_old_unit) && verdict.is_some_and(|verdict| verdict.holds())
     }
 
     /// Records that a generation has failed. Without `to` the instance is back in its old unit.
@@ -174,7 +174,7 @@ impl InstanceRoll<'_> {
         why: &str,
     ) -> Result<(), RollbackFailure> {
         let by = self.run.options.claim.who.clone();
-        let held = Hold { by, why: why.to_owned(), what: HoldKind::RolledBack, from: Some(from), to };
+        let held = Hold { by, why: why.to_owned(), what: HoldKind::RolledBack, from: Some(from), to, failed: true };
         let hold = Op::Hold { host: Arc::clone(host), instance: Arc::clone(&self.instance), held: Some(held) };
         self.back_action(ActionKind::Hold, self.run.operate(&hold)).await
     }

@@ -26,7 +26,7 @@ impl Run<'_> {
             members.push(roll.instance.clone());
         }
         let healthy = Question::of_service(roll.service.clone(), GateKind::Healthy, members.clone());
-        let unhealthy = if services.ask(&healthy).await.holds {
+        let unhealthy = if services.ask(&healthy).await.holds() {
             BTreeSet::new()
         } else {
             services.unhealthy(&roll.service, &members).await

@@ -67,7 +67,7 @@ impl Run<'_> {
         let services = self.connections.services();
         let questions: Vec<Question> = instances.iter().map(|one| self.serves_running_version(&one.id)).collect();
         let verdicts = join_all(questions.iter().map(|question| services.ask(question))).await;
-        instances.iter().zip(verdicts).filter(|(_, verdict)| !verdict.holds).map(|(one, _)| &one.id).collect()
+        instances.iter().zip(verdicts).filter(|(_, verdict)| !verdict.holds()).map(|(one, _)| &one.id).collect()
     }
 
     fn disturbed_among<'i>(&self, instances: &[&'i Instance]) -> BTreeSet<&'i InstanceId> {

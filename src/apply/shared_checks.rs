@@ -96,7 +96,7 @@ impl CheckShare {
     /// A check from before this roll was waiting can only say that it has to wait.
     fn is_answered_by(&self, check: &EndedCheck) -> bool {
         let is_news = check.number > self.answered_by.load(Ordering::Relaxed) && check.ended.elapsed() < SHARED_FOR;
-        is_news && (check.number > self.since || !check.verdict.holds)
+        is_news && (check.number > self.since || !check.verdict.holds())
     }
 }
 
@@ -122,7 +122,7 @@ mod tests {
 
     /// The name of the check that answers; a new one has this name and this verdict.
     async fn answer(share: &CheckShare, name: &str, holds: bool) -> String {
-        share.verdict(|_| async { Verdict { holds, unknown: false, says: name.to_owned() } }).await.says
+        share.verdict(|_| async { Verdict::known(holds, name.to_owned()) }).await.says
     }
 
     #[tokio::test(start_paused = true)]

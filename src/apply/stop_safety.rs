@@ -58,11 +58,11 @@ impl InstanceRoll<'_> {
         let stopped_member = OnceLock::new();
         let is_decided = || async {
             let verdict = judge().await;
-            if !verdict.holds
+            if !verdict.holds()
                 && let Some(id) = self.member_stopped_since_the_plan().await
             {
                 stopped_member.get_or_init(|| id);
-                return Verdict { holds: true, ..verdict };
+                return Verdict::yes(verdict.says);
             }
             verdict
         };
@@ -101,7 +101,7 @@ impl InstanceRoll<'_> {
             }
             Err(why) => (false, why),
         };
-        Verdict { holds, unknown: false, says }
+        Verdict::known(holds, says)
     }
 
     /// Why the instance may be stopped now, or why not.
@@ -132,7 +132,7 @@ impl InstanceRoll<'_> {
 
     async fn serves(&self) -> bool {
         let question = self.run.serves_running_version(&self.instance.id);
-        self.run.connections.services().ask(&question).await.holds
+        self.run.connections.services().ask(&question).await.holds()
     }
 
     /// An unhealthy service is not disturbed further, unless the change may mend this instance.
@@ -166,7 +166,7 @@ impl InstanceRoll<'_> {
         } else {
             self.run.ask_healthy(&question, BTreeSet::new()).await
         };
-        if verdict.holds { Ok(()) } else { Err(format!("{} is not healthy: {}", self.roll.service, verdict.says)) }
+        if verdict.holds() { Ok(()) } else { Err(format!("{} is not healthy: {}", self.roll.service, verdict.says)) }
     }
 
     /// Two instances that are safe to stop alone may not be safe to stop together. So the rules are checked only when
@@ -195,7 +195,7 @@ impl InstanceRoll<'_> {
             }
             let question = Question::Safe { instance: self.instance.id.clone(), rule: rule.name.clone() };
             let verdict = self.run.connections.services().ask(&question).await;
-            if !verdict.holds {
+            if !verdict.holds() {
                 return Err(format!("{}: {}", rule.name, verdict.says));
             }
         }
@@ -229,7 +229,7 @@ impl InstanceRoll<'_> {
     /// module's own rules may fail because of this very instance.
     pub(crate) async fn may_go_back(&self) -> Result<(), StepError> {
         let (run, instance) = (self.run, &self.instance);
-        let is_ready = run.connections.services().ask(&Question::Ready(instance.id.clone())).await.holds;
+        let is_ready = run.connections.services().ask(&Question::Ready(instance.id.clone())).await.holds();
         // When all instances are replaced together, no other one runs now.
         if !is_ready || run.state().recreated.iter().any(|other| run.is_other_of_service(other, instance)) {
             return Ok(());

@@ -136,7 +136,7 @@ impl Run<'_> {
         let (service, members) = (first.service.clone(), members.to_vec());
         let question = Question::Service { service, gate: GateKind::Healthy, members, unhealthy };
         let verdict = self.connections.services().ask(&question).await;
-        if verdict.holds {
+        if verdict.holds() {
             return Ok(());
         }
         Err(StopObjection::NotNow(format!("{} is not healthy: {}", first.service, verdict.says)))
@@ -272,7 +272,7 @@ impl ServiceNow<'_> {
         let rules = first.module.safe_to_stop.iter().filter(|rule| is_wanted(rule) && !self.is_waived(first, rule));
         let questions: Vec<(&SafetyRule, Question)> = rules.map(|rule| (rule, question(rule))).collect();
         let verdicts = join_all(questions.iter().map(|(_, question)| self.services.ask(question))).await;
-        match questions.iter().zip(verdicts).find(|(_, verdict)| !verdict.holds) {
+        match questions.iter().zip(verdicts).find(|(_, verdict)| !verdict.holds()) {
             Some(((rule, _), verdict)) => Err(StopObjection::too_many(&rule.name, verdict.says)),
             None => Ok(()),
         }

@@ -65,7 +65,7 @@ impl Run<'_> {
         let results = rolls.iter().map(|roll| async move {
             let result = self.roll_in(step, roll, Some(wave)).await;
             let question = self.serves_running_version(&roll.instance);
-            let serves = result.is_ok() || self.connections.services().ask(&question).await.holds;
+            let serves = result.is_ok() || self.connections.services().ask(&question).await.holds();
             wave.set(&roll.instance, if serves { MemberState::Serves } else { MemberState::LeftDown });
             result
         });
@@ -181,5 +181,5 @@ impl InstanceRoll<'_> {
 }
 
 fn verdict(objection: Option<&impl ToString>) -> Verdict {
-    Verdict { holds: objection.is_none(), unknown: false, says: objection.map(ToString::to_string).unwrap_or_default() }
+    Verdict::known(objection.is_none(), objection.map(ToString::to_string).unwrap_or_default())
 }

@@ -36,7 +36,7 @@ pub fn converged(platform: &Platform) -> Inventory {
         seen.instances =
             (200..).zip(instances).map(|(pid, one)| (one.id.role.to_string(), running(one, host, pid))).collect();
     }
-    let holds = Verdict { holds: true, unknown: false, says: "yes".to_owned() };
+    let holds = Verdict::yes("yes");
     for service in platform.services.values() {
         let ready = service.instances.iter().map(|id| (id.clone(), holds.clone())).collect();
         let observed = ServiceObservation { ready, healthy: Some(holds.clone()), ..ServiceObservation::default() };

@@ -74,15 +74,15 @@ impl CaseProbes<'_> {
     ) -> Unmet {
         let verdict = self.prober.ask(question).await;
         let record = self.record()?;
-        compare_verdict(what, (!verdict.holds).then_some(&verdict.says), expected)?;
+        compare_verdict(what, (!verdict.holds()).then_some(&verdict.says), expected)?;
         for (probe, own) in &record.judged {
             // Of the probes of a gate that fails, only the one with the expected message was meant to.
             let is_expected = match expected {
-                ExpectedVerdict::Holds => own.holds,
-                ExpectedVerdict::Fails(part) => !own.holds && has(&own.says, part),
+                ExpectedVerdict::Holds => own.holds(),
+                ExpectedVerdict::Fails(part) => !own.holds() && has(&own.says, part),
             };
             if is_expected {
-                coverage.decided(Decided::Probe(probe), own.holds);
+                coverage.decided(Decided::Probe(probe), own.holds());
             }
         }
         Ok(())
@@ -119,15 +119,15 @@ impl CaseProbes<'_> {
         let question = Question::Backup { service: self.instance.service.clone(), stage, started: BACKUP_STARTED };
         let verdict = self.prober.ask(&question).await;
         let record = self.record()?;
-        compare_verdict("the probe", (!verdict.holds).then_some(&verdict.says), expected)?;
-        coverage.decided(Decided::Probe(backup.probe(stage)), verdict.holds);
+        compare_verdict("the probe", (!verdict.holds()).then_some(&verdict.says), expected)?;
+        coverage.decided(Decided::Probe(backup.probe(stage)), verdict.holds());
         compare("the request", &record.requests.join("\n"), None, request)
     }
 
     pub(super) async fn leads(&self, expected: bool) -> Unmet {
         let verdict = self.prober.ask(&Question::GoesLast(self.instance.id.clone())).await;
         self.record()?;
-        match (expected, verdict.holds) {
+        match (expected, verdict.holds()) {
             (true, false) => Err(format!("{} should change last: {}", self.instance.id, verdict.says)),
             (false, true) => Err(format!("{} should not change last", self.instance.id)),
             _ => Ok(()),

@@ -61,6 +61,6 @@ fn lacks_gate(reading: &Reading<'_>, number: usize, service: &ServiceName) -> bo
     let verdict = reading.inventory.services.get(service).and_then(|answers| answers.healthy.as_ref());
     let mut gates = reading.index.gates.get(service).into_iter().flatten();
     has_gate
-        && verdict.is_some_and(|verdict| verdict.holds)
+        && verdict.is_some_and(|verdict| verdict.holds())
         && !gates.any(|(gate, _)| reading.order.is_before(*gate, number))
 }

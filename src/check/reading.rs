@@ -67,7 +67,7 @@ impl<'a> Reading<'a> {
             if running.stranger {
                 answers.hangs(&declared.module, id)
             } else {
-                answers.ready.get(id).is_some_and(|verdict| !verdict.holds)
+                answers.ready.get(id).is_some_and(|verdict| !verdict.holds())
             }
         });
         !is_down

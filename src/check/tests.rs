@@ -153,6 +153,7 @@ fn changes_to_undeclared_or_held_instances_are_found() {
         what: crate::inventory::HoldKind::Stopped,
         from: None,
         to: None,
+        failed: false,
     });
     let found = check(&plan, &platform, &inventory);
     assert!(found.iter().any(|one| matches!(one, Violation::TouchesHeld { .. })), "{found:?}");

@@ -344,7 +344,7 @@ impl JobRun<'_> {
                 sleep(PROBE_PAUSE).await;
             }
             let verdict = self.connections.services().ask(&question).await;
-            if verdict.holds {
+            if verdict.holds() {
                 return None;
             }
             answer = printable(&verdict.says, MESSAGE);

@@ -84,7 +84,7 @@ impl<'a> ServiceTools<'a> {
                 Ok(ProcessState::Down { .. }) => "it does not run".to_owned(),
                 Ok(ProcessState::Running { .. }) => {
                     let verdict = connections.services().ask(&Question::Ready(instance.id.clone())).await;
-                    if verdict.holds {
+                    if verdict.holds() {
                         return Ok(instance);
                     }
                     running = running.or(Some(instance));

@@ -187,9 +187,9 @@ fn serving(declared: &Instance, running: &Running, inventory: &Inventory, change
         changes.push(Change::Unsupervised { instance: id.clone(), pid: running.pid });
     }
     let ready = inventory.services.get(&declared.service).and_then(|service| service.ready.get(id));
-    if let Some(verdict) = ready.filter(|verdict| !verdict.holds) {
+    if let Some(verdict) = ready.filter(|verdict| !verdict.holds()) {
         let (instance, says) = (id.clone(), verdict.says.clone());
-        changes.push(if verdict.unknown {
+        changes.push(if verdict.is_unknown() {
             Change::Unasked { instance, says }
         } else {
             Change::NotReady { instance, says }

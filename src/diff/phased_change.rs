@@ -207,6 +207,6 @@ fn recorded_count(seen: &InstanceObservation, known: &Phases, needed: &[&Phase])
 fn is_settled(inventory: &Inventory, instance: &Instance, seen: &InstanceObservation) -> bool {
     let ProcessObservation::Running(running) = &seen.process else { return false };
     let service = inventory.services.get(&instance.service);
-    let is_down = service.and_then(|service| service.ready.get(&instance.id)).is_some_and(|verdict| !verdict.holds);
+    let is_down = service.and_then(|service| service.ready.get(&instance.id)).is_some_and(|verdict| !verdict.holds());
     seen.current_restart == Some(running.restart_generation) && !seen.on_trial && !is_down
 }

@@ -13,7 +13,7 @@ pub(super) fn compare(platform: &Platform, service: &DesiredService, inventory: 
     overrides::compare(platform, service, inventory, changes);
     let observed = inventory.services.get(&service.name);
     let healthy = observed.and_then(|observed| observed.healthy.as_ref());
-    if let Some(verdict) = healthy.filter(|verdict| !verdict.holds) {
+    if let Some(verdict) = healthy.filter(|verdict| !verdict.holds()) {
         changes.push(Change::NotHealthy { service: service.name.clone(), says: verdict.says.clone() });
     }
     // Instances that listen elsewhere were asked with their earlier parameters, which may need nothing of a setting.

@@ -103,7 +103,7 @@ fn a_stopped_instance_shows_its_hold_as_the_only_difference() {
     let mut before = converged(&platform_of(&one_role()));
     kill(&mut before, "coord@node1");
     let what = HoldKind::Stopped;
-    let held = Hold { by: "ann".to_owned(), why: "disk".to_owned(), what, from: None, to: None };
+    let held = Hold { by: "ann".to_owned(), why: "disk".to_owned(), what, from: None, to: None, failed: false };
     of(&mut before, "coord@node1").held = Some(held);
     let mut roles = one_role();
     roles[0] = roles[0].clone().file("main.conf", "other\n", OnChange::Restart);

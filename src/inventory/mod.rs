@@ -29,6 +29,7 @@ mod strangers;
 mod template_keys;
 mod tls;
 mod traces;
+mod verdict;
 mod zone_loss;
 
 pub use answer::{ANSWER_LIMIT, BadAnswer};
@@ -53,11 +54,12 @@ pub use records::{CurrentRun, Hold, HoldKind, UndoRecord};
 pub use removed::FindModule;
 pub use request::{BadPath, OBSERVE_FUNCTIONS, request};
 pub use same_settings::{Difference, difference, reads_the_same};
-pub use services::{GateAnswer, ServiceObservation, Verdict};
+pub use services::{GateAnswer, ServiceObservation};
 pub use snapshot::{BadSnapshot, Snapshot};
 pub use strangers::Adoption;
 pub use tls::{TlsFiles, TlsObservation};
 pub use traces::{DestroyRecord, Traces};
+pub use verdict::{Doubt, Truth, Verdict};
 pub use zone_loss::{ZoneLoss, lasting_rules, zone_losses};
 
 use crate::desired::DescriptionRecord;

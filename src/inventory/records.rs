@@ -32,6 +32,9 @@ pub struct Hold {
     /// next plan can finish an interrupted rollback.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub to: Option<Digest>,
+    /// Whether a run has left `from` because it failed, and not because an operator asked for that. A stop keeps this value.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub failed: bool,
 }
 
 impl Hold {

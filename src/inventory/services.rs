@@ -1,5 +1,6 @@
 //! Observations of services, through their own APIs.
 
+use super::Verdict;
 use crate::model::{InstanceId, Name};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -27,19 +28,6 @@ pub struct ServiceObservation {
     /// Results of the rules before the next phase, by rule; empty if the plan begins with no phase.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub before: BTreeMap<Name, Verdict>,
-}
-
-/// The result of checking a gate or a rule once.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Verdict {
-    /// Whether it holds.
-    pub holds: bool,
-    /// Whether the instance answers but can't be checked: it rejects our credentials, or its certificate fails
-    /// verification. Then `holds` is false, although the instance may serve its clients.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub unknown: bool,
-    /// The condition and the answer in one line, made safe for a terminal.
-    pub says: String,
 }
 
 /// The result of a gate or a rule that was checked outside a rollout.

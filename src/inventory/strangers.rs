@@ -59,9 +59,9 @@ impl ServiceObservation {
             let names = expr::expression_names(&until.0);
             names.is_ok_and(|names| names.iter().all(|name| COMMON_NAMES.contains(&name.as_str())))
         };
-        let fails = self.ready.get(id).is_some_and(|verdict| !verdict.holds && !verdict.unknown);
+        let fails = self.ready.get(id).is_some_and(|verdict| verdict.fails());
         fails
-            && self.ready.values().any(|verdict| verdict.holds)
+            && self.ready.values().any(|verdict| verdict.holds())
             && module.ready.as_ref().is_some_and(|gate| gate.probes.iter().all(is_common))
     }
 }

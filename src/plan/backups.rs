@@ -100,7 +100,7 @@ impl<'a> BackedUpService<'a> {
     fn obstacle(&self, earlier: &[Step]) -> Option<String> {
         let name = &self.service.name;
         let observed = self.input.inventory.services.get(name);
-        let serves = observed.is_some_and(|observed| observed.ready.values().any(|verdict| verdict.holds));
+        let serves = observed.is_some_and(|observed| observed.ready.values().any(|verdict| verdict.holds()));
         let mut rolls = earlier.iter().flat_map(|step| step.kind.rolls());
         if !serves && !rolls.any(|roll| roll.service == *name && roll.starts()) {
             return Some("none of its instances serves".to_owned());

@@ -36,8 +36,8 @@ impl InstanceState {
         }
         match service.and_then(|service| service.ready.get(&declared.id)) {
             // An instance that can't be probed may well serve, so it is not repaired unless the operator waives that.
-            Some(verdict) if verdict.unknown && !input.options.waives(Refusal::UNASKED) => Self::Up,
-            Some(verdict) if !verdict.holds => Self::NotReady,
+            Some(verdict) if verdict.is_unknown() && !input.options.waives(Refusal::UNASKED) => Self::Up,
+            Some(verdict) if !verdict.holds() => Self::NotReady,
             _ => Self::Up,
         }
     }

@@ -106,7 +106,7 @@ impl ServiceBeforeRun<'_> {
     }
 
     fn why_unhealthy(&self) -> Option<&str> {
-        self.observed.healthy.as_ref().filter(|verdict| !verdict.holds).map(|verdict| verdict.says.as_str())
+        self.observed.healthy.as_ref().filter(|verdict| !verdict.holds()).map(|verdict| verdict.says.as_str())
     }
 
     fn is_waived(&self, name: &Name) -> bool {

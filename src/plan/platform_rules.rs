@@ -76,7 +76,7 @@ fn unprobed_instances(known: &Known<'_>, safety: &mut Safety) {
         let Some(running) = facts.running().filter(|running| !running.stranger) else { continue };
         let service = known.input.inventory.services.get(&facts.declared.service);
         let ready = service.and_then(|service| service.ready.get(facts.id()));
-        let Some(verdict) = ready.filter(|verdict| verdict.unknown) else { continue };
+        let Some(verdict) = ready.filter(|verdict| verdict.is_unknown()) else { continue };
         let changes = running.restart_generation != facts.declared.restart_generation || facts.switch;
         let help = if changes {
             "this plan changes how it is probed: declare the old way too (`previous` of a secret, both CAs in one \

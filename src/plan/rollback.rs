@@ -89,7 +89,14 @@ fn with_rollback_holds(
         };
         let (from, to) = (Some(instance.content_generation), previous.generation);
         let rollback = RollbackTarget { to, software: replaced_software(instance, observed, previous) };
-        let hold = Hold { by: String::new(), why: String::new(), what: HoldKind::RolledBack, from, to: Some(to) };
+        let hold = Hold {
+            by: String::new(),
+            why: String::new(),
+            what: HoldKind::RolledBack,
+            from,
+            to: Some(to),
+            failed: false,
+        };
         if let Some(observed) = host.instances.get_mut(instance.id.role.as_str()) {
             observed.held = Some(hold);
         }

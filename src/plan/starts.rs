@@ -134,8 +134,8 @@ impl<'p, 'a> Service<'p, 'a> {
     /// restart all such instances together could be an outage.
     fn may_serve(&self, facts: &Facts<'_>) -> bool {
         self.known.input.inventory.services.get(&self.declared.name).is_some_and(|answers| {
-            answers.ready.get(facts.id()).is_some_and(|verdict| verdict.unknown)
-                || answers.healthy.as_ref().is_some_and(|verdict| verdict.holds)
+            answers.ready.get(facts.id()).is_some_and(|verdict| verdict.is_unknown())
+                || answers.healthy.as_ref().is_some_and(|verdict| verdict.holds())
         })
     }
 

@@ -90,7 +90,7 @@ pub(super) fn judge(input: &PlanInput<'_>, fully_up: &BTreeSet<ServiceName>, ste
         let drain = removed::drain(instance).filter(|_| is_removed);
         let rules = drain.map_or(&instance.module.safe_to_stop, |drain| &drain.rules);
         let broken_rules = rules.iter().filter_map(|rule| {
-            let verdict = answers.get(&rule.name).filter(|verdict| !verdict.holds)?;
+            let verdict = answers.get(&rule.name).filter(|verdict| !verdict.holds())?;
             Some((rule, verdict))
         });
         let broken_rules: Vec<_> = broken_rules.collect();
@@ -164,7 +164,7 @@ pub(super) fn judge_phases(
 ) {
     for PhaseRule { service, phase, rule, .. } in phase_rules_of(steps) {
         let answers = input.inventory.services.get(&service).filter(|_| fully_up.contains(&service));
-        let verdict = answers.and_then(|answers| answers.before.get(&rule)).filter(|verdict| !verdict.holds);
+        let verdict = answers.and_then(|answers| answers.before.get(&rule)).filter(|verdict| !verdict.holds());
         let module = input.platform.services.get(&service).map(|service| &service.module);
         let Some((verdict, module)) = verdict.zip(module) else { continue };
         let name = module.rule(rule.as_str());

@@ -154,5 +154,5 @@ async fn reason(rule: &FaultRule, key: &str, scope: &ProbeScope<'_>) -> Option<S
 
 async fn answer_to(question: &ValueProbe, scope: &ProbeScope<'_>) -> Result<Context, String> {
     let result = scope.judge(&question.probe).await;
-    result.context.filter(|_| result.verdict.holds).ok_or(result.verdict.says)
+    result.context.filter(|_| result.verdict.holds()).ok_or(result.verdict.says)
 }

@@ -2,7 +2,7 @@
 
 use super::clauses::{clauses, comparison};
 use crate::expr::{Context, ExprError, ExprErrorKind};
-use crate::inventory::{Verdict, printable};
+use crate::inventory::{Truth, Verdict, printable};
 use crate::model::{Expr, Probe};
 
 /// Longest line of a verdict, in characters.
@@ -16,12 +16,12 @@ const SIDES: usize = 120;
 
 /// A verdict that does not hold.
 pub(super) fn failed(says: &str) -> Verdict {
-    Verdict { holds: false, unknown: false, says: printable(says, LINE) }
+    Verdict::no(printable(says, LINE))
 }
 
 /// A verdict that holds.
 pub(super) fn holds(says: &str) -> Verdict {
-    Verdict { holds: true, unknown: false, says: printable(says, LINE) }
+    Verdict::yes(printable(says, LINE))
 }
 
 /// An answer to a probe, ready to be judged.
@@ -90,7 +90,7 @@ impl ProbeAnswer<'_> {
 
 /// Several verdicts as one: holds when each does, otherwise it is the first that does not.
 pub(super) fn all(verdicts: Vec<Verdict>) -> Verdict {
-    if let Some(first) = verdicts.iter().find(|verdict| !verdict.holds) {
+    if let Some(first) = verdicts.iter().find(|verdict| !verdict.holds()) {
         return first.clone();
     }
     let says: Vec<String> = verdicts.into_iter().map(|verdict| verdict.says).collect();
@@ -99,12 +99,12 @@ pub(super) fn all(verdicts: Vec<Verdict>) -> Verdict {
 
 /// The verdicts about several instances as one, in fewer words: the first instance, and how many more are like it.
 pub(super) fn each(verdicts: &[Verdict]) -> Verdict {
-    let missing = verdicts.iter().filter(|verdict| !verdict.holds).count();
+    let missing = verdicts.iter().filter(|verdict| !verdict.holds()).count();
     let (holds, alike) = if missing == 0 { (true, verdicts.len()) } else { (false, missing) };
-    let first = verdicts.iter().find(|verdict| verdict.holds == holds);
-    let unknown = first.is_some_and(|verdict| verdict.unknown);
+    let first = verdicts.iter().find(|verdict| verdict.holds() == holds);
+    let truth = first.map_or(Truth::Holds, |verdict| verdict.truth);
     let says = first.map_or("", |verdict| verdict.says.as_str());
-    Verdict { holds, unknown, says: printable(&and_more(says, alike), LINE) }
+    Verdict { truth, says: printable(&and_more(says, alike), LINE) }
 }
 
 /// A text that stands for `alike` similar ones.

@@ -80,7 +80,7 @@ impl ProbeResult {
     pub(super) fn unanswered(reply: &Reply<'_>, why: &str) -> Self {
         let unknown = reply.outcome.as_ref().is_err_and(ProbeError::is_unknown);
         let failed = Self::failed(why);
-        Self { verdict: Verdict { unknown, ..failed.verdict }, ..failed }
+        if unknown { Self { verdict: Verdict::rejected(failed.verdict.says), ..failed } } else { failed }
     }
 }
 
@@ -261,7 +261,12 @@ impl<'a> ProbeScope<'a> {
             ProbeOn::Latest => vec![self.verdict(probe).await; probed.len()],
             _ => Vec::new(),
         };
-        probed.iter().zip(verdicts).filter(|(_, verdict)| !verdict.holds).map(|(member, _)| member.id.clone()).collect()
+        probed
+            .iter()
+            .zip(verdicts)
+            .filter(|(_, verdict)| !verdict.holds())
+            .map(|(member, _)| member.id.clone())
+            .collect()
     }
 
     /// Judges the answer of each member on its own: every one must hold.
@@ -312,7 +317,7 @@ impl<'a> ProbeScope<'a> {
         let mut verdict = judge::failed("the module has no `last`");
         for probe in subject.module.rolling.last.iter().filter(|probe| self.has_member_for(probe)) {
             verdict = self.verdict(probe).await;
-            if verdict.holds {
+            if verdict.holds() {
                 break;
             }
         }
@@ -332,7 +337,7 @@ impl<'a> ProbeScope<'a> {
         let mut why = String::new();
         for member in &self.members {
             let verdict = self.goes_last(member).await;
-            if verdict.holds {
+            if verdict.holds() {
                 return Ok(member);
             }
             why = verdict.says;

@@ -182,7 +182,7 @@ impl Prober {
             ProbeScope { expects_members: true, unhealthy, sample, ..self.scope(self.instances_now(members), None) };
         match (gate, kind) {
             (Some(gate), _) => match Self::gate(&scope, gate).await {
-                own if own.holds => {
+                own if own.holds() => {
                     Ok(self.accepted.blocking(service, &module.faults, word, &scope).await.unwrap_or(own))
                 }
                 own => Ok(own),
@@ -254,7 +254,7 @@ impl Services for Prober {
             Question::Presents { instance, certificate } => look.presents(instance, *certificate).await,
         };
         let verdict = verdict.unwrap_or_else(|why| judge::failed(&why));
-        if let (Question::Ready(id), true) = (question, verdict.holds)
+        if let (Question::Ready(id), true) = (question, verdict.holds())
             && let Some(instance) = self.platform.instance(id)
         {
             self.running.note_ready(instance);
@@ -270,7 +270,7 @@ impl Services for Prober {
         let Ok(declared) = self.service(service) else { return BTreeSet::new() };
         let Some(gate) = &declared.module.healthy else {
             let ready = futures::future::join_all(members.iter().map(|id| self.ready(id))).await;
-            let fails = |ready: &Result<Verdict, String>| !ready.as_ref().is_ok_and(|verdict| verdict.holds);
+            let fails = |ready: &Result<Verdict, String>| !ready.as_ref().is_ok_and(|verdict| verdict.holds());
             return members.iter().zip(ready).filter(|(_, ready)| fails(ready)).map(|(id, _)| id.clone()).collect();
         };
         let scope = ProbeScope { expects_members: true, ..self.scope(self.instances_now(members), None) };

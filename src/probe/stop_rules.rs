@@ -40,7 +40,7 @@ impl<'a> RuleCheck<'a> {
     /// `None`: there is no answer in time.
     async fn ask(&self, question: Question) -> Option<Verdict> {
         let first = self.ask_in(0, &question).await?;
-        if first.holds {
+        if first.holds() {
             return Some(first);
         }
         sleep(PAUSE).await;

@@ -16,7 +16,7 @@ const STATUS_LINE: usize = 200;
 /// Sends a probe, and computes a value from its answer.
 pub(super) async fn ask(question: &ValueProbe, scope: &ProbeScope<'_>) -> Result<Value, String> {
     let result = scope.judge_for(&question.probe, &question.value.0).await;
-    let context = result.context.filter(|_| result.verdict.holds).ok_or_else(|| result.verdict.says.clone())?;
+    let context = result.context.filter(|_| result.verdict.holds()).ok_or_else(|| result.verdict.says.clone())?;
     let value = context.eval(&question.value.0);
     value.map_err(|error| printable(&format!("{}; no value can be read from that: {error}", result.answer_text), ERROR))
 }
@@ -33,13 +33,13 @@ pub(super) async fn write(setting: &ServiceSetting, scope: ProbeScope<'_>, value
 }
 
 pub(super) fn holds_or_error(verdict: Verdict) -> Result<(), String> {
-    if verdict.holds { Ok(()) } else { Err(verdict.says) }
+    if verdict.holds() { Ok(()) } else { Err(verdict.says) }
 }
 
 pub(super) async fn status_line(scope: &ProbeScope<'_>, line: &StatusLine) -> String {
     let result = scope.judge_for(&line.probe, &line.show.0).await;
     // A line over all members is shown even if some of them did not answer.
-    let is_shown = result.verdict.holds || line.probe.on == ProbeOn::All;
+    let is_shown = result.verdict.holds() || line.probe.on == ProbeOn::All;
     let text = match result.context.filter(|_| is_shown) {
         Some(context) => context.render(&line.show.0).map_err(|error| format!("{}; {error}", result.answer_text)),
         None => Err(result.verdict.says),

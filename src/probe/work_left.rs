@@ -38,7 +38,7 @@ impl Prober {
 
 async fn add(left: &mut WorkLeft, progress: &ProgressProbe, scope: &ProbeScope<'_>) -> Result<(), String> {
     let result = scope.judge(&progress.probe).await;
-    let context = result.context.filter(|_| result.verdict.holds).ok_or(result.verdict.says)?;
+    let context = result.context.filter(|_| result.verdict.holds()).ok_or(result.verdict.says)?;
     for measure in &progress.measures {
         let wrong = |why: String| format!("`left` with the unit {}: {}", measure.unit, printable(&why, NAME));
         let value = context.eval(&measure.value.0).map_err(|error| wrong(error.to_string()))?;

@@ -140,7 +140,7 @@ fn service_status(platform: &Platform, service: &DesiredService, inventory: &Inv
     let certificates = certificates::statuses(platform, service, inventory);
     let (healthy, verdict) = match observed.and_then(|observed| observed.healthy.as_ref()) {
         _ if certificates::has_expired(&certificates) => (false, "not healthy: a certificate has expired".to_owned()),
-        Some(gate) if !gate.holds => (false, format!("not healthy: {}", printable(&gate.says, LONGEST))),
+        Some(gate) if !gate.holds() => (false, format!("not healthy: {}", printable(&gate.says, LONGEST))),
         None if service.module.healthy.is_some() => (false, "its health is unknown".to_owned()),
         _ if serving < instances.len() => {
             (false, format!("{serving} of {} serving", words::count(instances.len(), "instance")))
@@ -212,7 +212,7 @@ fn instance_status(platform: &Platform, declared: &Instance, inventory: &Invento
     status.uptime = Some(running.uptime);
     let ready = inventory.services.get(&declared.service).and_then(|service| service.ready.get(id));
     match ready {
-        Some(verdict) if !verdict.holds => {
+        Some(verdict) if !verdict.holds() => {
             status.state = "not ready";
             status.note = printable(&verdict.says, LONGEST);
         }

@@ -83,8 +83,8 @@ impl ServiceLoss<'_> {
             let name = Some(module.rule(rule.name.as_str()));
             match self.loss.verdicts.get(&rule.name) {
                 None => zone.unknown.push(self.finding(name, "the service was not asked, or did not answer in time")),
-                Some(verdict) if verdict.holds => {}
-                Some(verdict) if verdict.unknown => zone.unknown.push(self.finding(name, &verdict.says)),
+                Some(verdict) if verdict.holds() => {}
+                Some(verdict) if verdict.is_unknown() => zone.unknown.push(self.finding(name, &verdict.says)),
                 Some(verdict) => zone.failures.push(self.failure(name, &verdict.says, self.help_of_module())),
             }
         }

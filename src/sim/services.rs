@@ -34,8 +34,8 @@ impl Services for SimServices {
         let mut world = self.cluster.world();
         let world = world.settled();
         let verdict = |answer: Result<(), String>| match answer {
-            Ok(()) => Verdict { holds: true, unknown: false, says: String::new() },
-            Err(says) => Verdict { holds: false, unknown: false, says },
+            Ok(()) => Verdict::yes(""),
+            Err(says) => Verdict::no(says),
         };
         match question {
             Question::Ready(id) | Question::Serves { instance: id, .. } if !world.ready().contains(id) => {

@@ -75,7 +75,7 @@ impl SimCluster {
 }
 
 fn verdict(holds: bool) -> Verdict {
-    Verdict { holds, unknown: false, says: String::new() }
+    Verdict::known(holds, "")
 }
 
 /// An instance at its declared generation, with a process of it.

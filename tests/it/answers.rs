@@ -181,7 +181,7 @@ async fn outcome(case: &Case, platform: &Arc<Platform>) -> (bool, String) {
         other => panic!("{}: what is `{other:?}`?", case.name),
     };
     let verdict = prober.ask(&question).await;
-    (verdict.holds, verdict.says)
+    (verdict.holds(), verdict.says)
 }
 
 #[tokio::test]

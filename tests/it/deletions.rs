@@ -146,7 +146,7 @@ fn nothing_is_deleted_by_a_canary_alone_after_a_failed_one_or_by_a_start() {
     let canary = instances(&mut failed).next().expect("an instance");
     let from = platform.declared.values().next().map(|declared| declared.content_generation);
     let (by, why) = (String::new(), String::new());
-    canary.held = Some(Hold { by, why, what: HoldKind::RolledBack, from, to: canary.current });
+    canary.held = Some(Hold { by, why, what: HoldKind::RolledBack, from, to: canary.current, failed: false });
     assert_eq!(order(&planned(&platform, &failed, &PlanOptions::default())), [""; 0]);
 }
 

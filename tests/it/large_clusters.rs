@@ -54,7 +54,7 @@ async fn a_round_fetches_each_large_answer_that_it_needs_once() {
     ];
     for (question, large) in rounds {
         let verdict = cluster.ask(question).await;
-        assert!(verdict.holds, "{question}: {}", verdict.says);
+        assert!(verdict.holds(), "{question}: {}", verdict.says);
         input.write_all(b"\n").await.expect("a pipe");
         let sent: SentAnswers = next(&mut lines).await;
         assert_eq!(sent.large, large, "{question}");
@@ -63,7 +63,7 @@ async fn a_round_fetches_each_large_answer_that_it_needs_once() {
 
     // The first round of a drain starts 250 moves. While so many run, the next one does not read the partitions.
     for _ in 0..2 {
-        assert!(cluster.ask("kafka drain set").await.holds);
+        assert!(cluster.ask("kafka drain set").await.holds());
     }
     input.write_all(b"\n").await.expect("a pipe");
     assert_eq!(next::<SentAnswers>(&mut lines).await.large, 1);

@@ -197,7 +197,7 @@ fn a_held_instance_is_removed_too() {
             cluster.by_hand(&one.host, |machine| {
                 let found = machine.instances.get_mut(one.role.as_str()).expect("it is there");
                 let (by, why) = ("ann".to_owned(), "a disk".to_owned());
-                found.held = Some(Hold { by, why, what, from: None, to: found.current });
+                found.held = Some(Hold { by, why, what, from: None, to: found.current, failed: false });
             });
             if what == HoldKind::Stopped {
                 cluster.kill(&one);

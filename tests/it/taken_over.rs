@@ -44,7 +44,7 @@ fn by_hand(platform: &Platform) -> Inventory {
 
 fn silent(inventory: &mut Inventory, host: &str) {
     let id = InstanceId::try_from(format!("zookeeper@{host}")).expect("an id");
-    let silent = Verdict { holds: false, unknown: false, says: "no answer within 3 s".to_owned() };
+    let silent = Verdict::no("no answer within 3 s");
     for service in inventory.services.values_mut() {
         service.ready.insert(id.clone(), silent.clone());
         service.healthy = Some(silent.clone());

@@ -86,7 +86,7 @@ fn a_start_before_the_release_of_its_hold_is_found() {
     let mut inventory = converged(&platform_of(&example_roles()));
     let (by, why) = ("ann".to_owned(), "disk".to_owned());
     let found = of(&mut inventory, "view@node1");
-    found.held = Some(Hold { by, why, what: HoldKind::Stopped, from: None, to: None });
+    found.held = Some(Hold { by, why, what: HoldKind::Stopped, from: None, to: None, failed: false });
     found.process = ProcessObservation::Absent;
     let (platform, mut plan) = asking(Request::Start, &["view"], &inventory);
     let mut back = plan.clone();

@@ -150,6 +150,7 @@ fn the_launcher_skips_stopped_instances_and_starts_rolled_back_ones() {
         what: crate::inventory::HoldKind::RolledBack,
         from: None,
         to: None,
+        failed: false,
     };
     for text in [serde_json::to_string(&held), serde_json::to_string_pretty(&held)] {
         sandbox.put("run/store.held", &text.expect("json"));

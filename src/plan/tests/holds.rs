@@ -15,7 +15,7 @@ fn waiving(options: PlanOptions, refusal: &str) -> PlanOptions {
 
 fn held(inventory: &mut Inventory, one: &str) {
     let (by, why) = ("ann@desk".to_owned(), "a disk".to_owned());
-    of(inventory, one).held = Some(Hold { by, why, what: HoldKind::Stopped, from: None, to: None });
+    of(inventory, one).held = Some(Hold { by, why, what: HoldKind::Stopped, from: None, to: None, failed: false });
 }
 
 fn stopped(inventory: &mut Inventory, one: &str) {
@@ -140,7 +140,7 @@ fn start_restores_a_rollback_hold() {
     let found = of(&mut before, "view@node1");
     (found.current, found.generations) = (Some(to), vec![from, to]);
     let (by, why) = ("ann@desk".to_owned(), "it failed".to_owned());
-    found.held = Some(Hold { by, why, what: HoldKind::RolledBack, from: Some(from), to: Some(to) });
+    found.held = Some(Hold { by, why, what: HoldKind::RolledBack, from: Some(from), to: Some(to), failed: false });
     let (plan, ..) = checked(&example_roles(), &before, &asking(Request::Stop, &["view@node1"]));
     let hold = Action::Hold { what: HoldKind::Stopped, from: Some(from), to: Some(to) };
     assert!(plan.steps[0].kind.rolls()[0].actions.contains(&hold), "{:?}", plan.steps);

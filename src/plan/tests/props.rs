@@ -116,7 +116,8 @@ fn strike(inventory: &mut Inventory, fault: &Fault, names: &[String]) {
             let found = of(inventory, &name);
             let what = if *back { HoldKind::RolledBack } else { HoldKind::Stopped };
             let to = found.current.filter(|_| *back);
-            found.held = Some(Hold { by: "ann".to_owned(), why: "why".to_owned(), what, from: None, to });
+            found.held =
+                Some(Hold { by: "ann".to_owned(), why: "why".to_owned(), what, from: None, to, failed: false });
         }
         Fault::Gone(number) => {
             let Some(name) = whole(inventory, *number) else { return };

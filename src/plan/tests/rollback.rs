@@ -81,7 +81,7 @@ fn a_repeated_rollback_finishes_only_interrupted_instances() {
     let mut inventory = with_one_before(&example_roles(), "1.0.0");
     let declared = platform_of(&example_roles()).declared[&id("view@node1")].content_generation;
     let (by, why) = ("ann@desk".to_owned(), "slow".to_owned());
-    let held = Hold { by, why, what: HoldKind::RolledBack, from: Some(declared), to: Some(before()) };
+    let held = Hold { by, why, what: HoldKind::RolledBack, from: Some(declared), to: Some(before()), failed: false };
     let found = of(&mut inventory, "view@node1");
     (found.current, found.previous) = (Some(before()), None);
     found.held = Some(held.clone());
@@ -105,7 +105,7 @@ fn a_rollback_hold_is_released_when_its_generation_is_declared() {
     let (by, why) = ("ann@desk".to_owned(), "slow".to_owned());
     let failed = Some(Digest::of(b"failed"));
     let found = of(&mut inventory, "view@node1");
-    found.held = Some(Hold { by, why, what: HoldKind::RolledBack, from: failed, to: Some(now) });
+    found.held = Some(Hold { by, why, what: HoldKind::RolledBack, from: failed, to: Some(now), failed: false });
     let (plan, report, text) = checked(&example_roles(), &inventory, &free());
     assert_eq!((text.as_str(), plan.outcome()), ("release view@node1: release\n", Outcome::Changes));
     assert_eq!(plan.steps[0].reason, vec![Reason::Lapsed]);
@@ -126,7 +126,7 @@ fn a_rollback_skips_stopped_instances() {
     let mut inventory = with_one_before(&example_roles(), "1.0.0");
     let (by, why) = ("ann@desk".to_owned(), "a disk".to_owned());
     let found = of(&mut inventory, "view@node1");
-    found.held = Some(Hold { by, why, what: HoldKind::Stopped, from: None, to: None });
+    found.held = Some(Hold { by, why, what: HoldKind::Stopped, from: None, to: None, failed: false });
     found.process = ProcessObservation::Absent;
     let (plan, _, text) = checked(&example_roles(), &inventory, &asking(&["view@node1"]));
     assert_eq!((text.as_str(), plan.outcome()), ("", Outcome::Nothing));

@@ -58,8 +58,14 @@ fn plans() -> Vec<Plan> {
     let mut held = before.clone();
     let from = Some(Digest::of(b"failed"));
     for one in ["view@node1", "coord@node2"] {
-        of(&mut held, one).held =
-            Some(Hold { by: "eve".into(), why: "because".into(), what: HoldKind::RolledBack, from, to: None });
+        of(&mut held, one).held = Some(Hold {
+            by: "eve".into(),
+            why: "because".into(),
+            what: HoldKind::RolledBack,
+            from,
+            to: None,
+            failed: false,
+        });
     }
     vec![made(&Inventory::default()), made(&before), made(&held)]
 }

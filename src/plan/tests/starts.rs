@@ -16,7 +16,7 @@ fn stuck(is_healthy: bool) -> (Vec<RoleSpec>, Inventory) {
         not_ready(&mut before, instance);
     }
     for answers in before.services.values_mut() {
-        answers.healthy = Some(Verdict { holds: is_healthy, unknown: false, says: String::new() });
+        answers.healthy = Some(Verdict::known(is_healthy, ""));
     }
     (roles, before)
 }
@@ -43,7 +43,9 @@ fn members_of_a_healthy_service_are_not_restarted_together() {
 fn instances_that_cannot_be_probed_are_not_restarted_together() {
     let (roles, mut before) = stuck(false);
     for verdict in before.services.values_mut().flat_map(|answers| answers.ready.values_mut()) {
-        verdict.unknown = !verdict.holds;
+        if verdict.fails() {
+            *verdict = Verdict::rejected(&verdict.says);
+        }
     }
     let waivers = BTreeMap::from([(name(Refusal::UNASKED), "the password is lost".to_owned())]);
     assert!(!restart_together(&checked(&roles, &before, &PlanOptions { waivers, ..free() }).0));

@@ -363,7 +363,7 @@ pub(crate) fn converged(platform: &Platform) -> Inventory {
         }
     }
     for service in platform.services.values() {
-        let holds = Verdict { holds: true, unknown: false, says: "yes".to_owned() };
+        let holds = Verdict::yes("yes");
         let ready = service.instances.iter().map(|id| (id.clone(), holds.clone())).collect();
         let settings = service.module.settled.iter().map(|rule| (rule.setting.clone(), Ok("all".into()))).collect();
         let observed = ServiceObservation { ready, healthy: Some(holds), settings, ..ServiceObservation::default() };

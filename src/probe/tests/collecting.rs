@@ -36,7 +36,7 @@ impl Noted {
 impl Services for Noted {
     async fn ask(&self, question: &Question) -> Verdict {
         self.note(format!("{question:?}")).await;
-        Verdict { holds: true, unknown: false, says: "yes".to_owned() }
+        Verdict::yes("yes")
     }
 
     async fn read_setting(&self, _: &ServiceName, setting: &Name) -> Result<Value, String> {
@@ -124,7 +124,7 @@ async fn each_running_instance_is_probed_once() {
     let noted = Noted::default();
     let seen = look(&noted, &[2]).await;
     assert_eq!(seen.ready.keys().collect::<Vec<_>>(), [&id(2)]);
-    assert!(seen.healthy.unwrap().holds);
+    assert!(seen.healthy.unwrap().holds());
     assert_eq!(seen.settings, [(name("allocation"), Ok(json!("all")))].into());
     assert_eq!(seen.lines, ["fine"]);
     let mut asked = noted.asked.lock().unwrap().clone();
@@ -145,7 +145,7 @@ async fn all_questions_to_a_silent_service_share_one_time_limit() {
     let seen = look(&noted, &[1, 2]).await;
     assert!(begun.elapsed() < LOOK_WITHIN + Duration::from_secs(1));
     assert_eq!(seen.ready.len(), 2);
-    assert!(seen.ready.values().chain(seen.healthy.as_ref()).all(|verdict| !verdict.holds), "{seen:?}");
+    assert!(seen.ready.values().chain(seen.healthy.as_ref()).all(|verdict| !verdict.holds()), "{seen:?}");
     assert!(seen.settings[&name("allocation")].is_err());
     assert_eq!(seen.lines, ["no answer within 10 s"]);
 }

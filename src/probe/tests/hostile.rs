@@ -20,7 +20,7 @@ async fn ready(probe: Probe, port: u16) -> Verdict {
 
 #[track_caller]
 fn refused_because(verdict: &Verdict, why: &str) {
-    assert!(!verdict.holds && verdict.says.contains(why), "expected `{why}` in {verdict:?}");
+    assert!(!verdict.holds() && verdict.says.contains(why), "expected `{why}` in {verdict:?}");
 }
 
 /// A server that sends a start and then more of the same for ever.
@@ -72,7 +72,7 @@ fn patient(probe: Probe) -> Probe {
 async fn an_http_answer_is_judged_by_the_expression() {
     let port = http("200 OK", r#"{"nodes": 3, "state": "green"}"#).await;
     let verdict = ready(get("status == 200 and body.nodes == 3 and headers['content-type'] is defined"), port).await;
-    assert!(verdict.holds, "{verdict:?}");
+    assert!(verdict.holds(), "{verdict:?}");
     let verdict =
         ready(get("status == 200 and body.nodes == service.expected + 4 and body.state == 'red'"), port).await;
     refused_because(&verdict, "waiting for `body.nodes == service.expected + 4` (3 against 5)");
@@ -84,7 +84,7 @@ async fn messages_of_modules_are_shown_with_control_characters_escaped() {
     let port = http("200 OK", r#"{"state": "\u001b[2Jred\n"}"#).await;
     let own = Probe { says: Some(super::support::template("it is {{ body.state }}!")), ..get("body.state == 'green'") };
     let verdict = ready(own, port).await;
-    assert_eq!((verdict.holds, verdict.says.as_str()), (false, r"it is \u{1b}[2Jred\n!"));
+    assert_eq!((verdict.holds(), verdict.says.as_str()), (false, r"it is \u{1b}[2Jred\n!"));
 }
 
 #[tokio::test]
@@ -107,7 +107,7 @@ async fn an_incomplete_answer_never_passes_a_probe() {
 #[tokio::test]
 async fn probes_do_not_follow_redirects() {
     let port = says("HTTP/1.1 302 Found\r\nLocation: http://127.0.0.1:1/\r\nContent-Length: 0\r\n\r\n").await;
-    assert!(ready(get("status == 302 and headers.location == 'http://127.0.0.1:1/'"), port).await.holds);
+    assert!(ready(get("status == 302 and headers.location == 'http://127.0.0.1:1/'"), port).await.holds());
     // Without an expression only a success is one.
     refused_because(&ready(get(""), port).await, "302 nothing");
 }
@@ -135,7 +135,7 @@ async fn an_answer_without_end_is_cut() {
     let headers = endless("HTTP/1.1 200 OK\r\n", "X-A: b\r\n").await;
     refused_because(&ready(patient(get("status == 200")), headers).await, "not an answer of this protocol");
     let text = endless("", "state: good\n").await;
-    assert!(ready(patient(line("state", "kv.state == 'good' and text | length == 65536")), text).await.holds);
+    assert!(ready(patient(line("state", "kv.state == 'good' and text | length == 65536")), text).await.holds());
 }
 
 #[tokio::test]
@@ -160,7 +160,7 @@ async fn a_service_that_answers_byte_by_byte_is_given_up() {
     refused_because(&ready(get("status == 200"), port).await, "no complete answer within 400 ms");
     // A line protocol has no length: what came in time is what was answered.
     let port = drip("state: good\n").await;
-    assert!(ready(line("state", "kv.state == 'good'"), port).await.holds);
+    assert!(ready(line("state", "kv.state == 'good'"), port).await.holds());
 }
 
 #[tokio::test]
@@ -179,7 +179,7 @@ async fn closed_ports_and_lost_connections_are_reported() {
     for question in [get("status == 200"), metadata(), line("x", "kv.state is defined")] {
         let verdict = ready(question, port).await;
         refused_because(&verdict, "store@n1");
-        assert!(!verdict.unknown, "a closed port does not reject our credentials: {verdict:?}");
+        assert!(!verdict.is_unknown(), "a closed port does not reject our credentials: {verdict:?}");
     }
 }
 
@@ -193,13 +193,13 @@ async fn a_tcp_probe_closes_its_sending_side_when_the_answer_pauses() {
     })
     .await;
     let probe = Probe { timeout: Duration::from_secs(30), ..line("PING", "text | trim == '+PONG'") };
-    assert!(ready(probe, port).await.holds);
+    assert!(ready(probe, port).await.holds());
 }
 
 #[tokio::test]
 async fn a_tcp_probe_without_a_line_only_connects() {
     let only_connect = |until| probe(ProbeKind::Tcp { send: None }, until);
-    assert!(ready(only_connect(""), silent().await).await.holds);
+    assert!(ready(only_connect(""), silent().await).await.holds());
     refused_because(&ready(only_connect(""), closed().await).await, "nothing listens there");
 }
 
@@ -220,7 +220,7 @@ async fn a_program_is_judged_by_code_and_output() {
         let command = ["sh", "-c", script].map(super::support::template).into();
         probe(ProbeKind::Exec { command }, until)
     };
-    assert!(ready(exec("echo '{{ version }}'; exit 4", "status == 4 and text | trim == version"), 1).await.holds);
+    assert!(ready(exec("echo '{{ version }}'; exit 4", "status == 4 and text | trim == version"), 1).await.holds());
     refused_because(&ready(exec("echo it broke >&2; exit 1", ""), 1).await, "answered 1 it broke");
     refused_because(&ready(exec("sleep 60", ""), 1).await, "no answer within 400 ms");
     refused_because(&ready(exec("kill -9 $$", ""), 1).await, "answered -1 nothing");

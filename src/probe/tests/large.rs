@@ -45,8 +45,8 @@ async fn a_look_keeps_its_answers_and_the_next_round_asks_again() {
     let (port, asked) = http_in_turn(&[("200 OK", "1"), ("200 OK", "2")]).await;
     let prober = prober(healthy([patient("body == 1"), patient("body < 2")]), &[port]);
     let look = prober.for_one_look().unwrap();
-    assert!(look.ask(&of_all(1)).await.holds && look.ask(&of_all(1)).await.holds);
-    assert!(!prober.ask(&of_all(1)).await.holds);
+    assert!(look.ask(&of_all(1)).await.holds() && look.ask(&of_all(1)).await.holds());
+    assert!(!prober.ask(&of_all(1)).await.holds());
     assert_eq!(asked.load(Ordering::SeqCst), 2);
 }
 
@@ -55,7 +55,7 @@ async fn a_look_waits_for_a_silent_member_once() {
     let (silent, asked) = slow("", 0, Duration::from_hours(1)).await;
     let prober = prober(healthy([patient("body == 2")]), &[silent, http("200 OK", "2").await]);
     let look = prober.for_one_look().unwrap();
-    assert!(look.ask(&of_all(2)).await.holds && look.ask(&of_all(2)).await.holds);
+    assert!(look.ask(&of_all(2)).await.holds() && look.ask(&of_all(2)).await.holds());
     assert_eq!(asked.load(Ordering::SeqCst), 1);
 }
 
@@ -65,14 +65,14 @@ async fn a_large_answer_gets_more_time_and_no_second_member_is_asked_while_it_ar
     let (port, asked) = slow(&answer, 16 << 20, Duration::from_millis(2100)).await;
     let probe = Probe { timeout: Duration::from_secs(2), ..patient("status == 200") };
     let verdict = prober(healthy([probe]), &[port; 3]).ask(&of_all(3)).await;
-    assert!(verdict.holds, "{verdict:?}");
+    assert!(verdict.holds(), "{verdict:?}");
     assert_eq!(asked.load(Ordering::SeqCst), 1);
 }
 
 #[tokio::test]
 async fn a_request_that_keeps_members_busy_is_not_sent_to_all() {
     let (port, asked) = slow(&response("200 OK", "1"), 0, Duration::from_millis(3200)).await;
-    assert!(prober(healthy([patient("body == 1")]), &[port; 9]).ask(&of_all(9)).await.holds);
+    assert!(prober(healthy([patient("body == 1")]), &[port; 9]).ask(&of_all(9)).await.holds());
     assert_eq!(asked.swap(0, Ordering::SeqCst), 2);
     let hasty = Probe { timeout: Duration::from_millis(50), ..patient("body == 1") };
     let verdict = prober(healthy([hasty]), &[port; 9]).ask(&of_all(9)).await;
@@ -88,7 +88,7 @@ async fn an_answer_past_a_limit_is_named_and_not_fetched_from_all() {
         let verdict = prober(healthy([patient("true")]), &[port; 9]).ask(&of_all(9)).await;
         let expected =
             format!("the answer has more than {limit}, which is the most that es_cluster reads (and 1 more)");
-        assert!(!verdict.holds && verdict.says.ends_with(&expected), "{verdict:?}");
+        assert!(!verdict.holds() && verdict.says.ends_with(&expected), "{verdict:?}");
         assert_eq!(asked.load(Ordering::SeqCst), 2);
     }
 }
@@ -98,15 +98,15 @@ async fn the_instance_that_became_ready_last_answers_for_each_one() {
     let ports = [http("200 OK", "1").await, http("200 OK", "2").await];
     let module = Module { ready: Some(gate([get("")])), ..healthy([on(ProbeOn::Latest, get("body == 1"))]) };
     let (prober, members) = (prober(module, &ports), vec![id(1), id(2)]);
-    assert!(prober.ask(&of_all(2)).await.holds);
-    assert!(prober.ask(&Question::Ready(id(2))).await.holds);
+    assert!(prober.ask(&of_all(2)).await.holds());
+    assert!(prober.ask(&Question::Ready(id(2))).await.holds());
     assert!(prober.ask(&of_all(2)).await.says.contains("store@n2"));
     let (asked, unhealthy) = ([id(1)].into(), BTreeSet::new());
     let sample = Question::HealthySample { service: service(), members: members.clone(), asked, unhealthy };
-    assert!(!prober.ask(&sample).await.holds, "a sample narrows only the probes of each instance");
+    assert!(!prober.ask(&sample).await.holds(), "a sample narrows only the probes of each instance");
     // What was wrong before a run does not keep it from mending that.
     let unhealthy = prober.unhealthy(&service(), &members).await;
     assert_eq!(unhealthy, [id(1), id(2)].into());
     let question = Question::Service { service: service(), gate: GateKind::Healthy, members, unhealthy };
-    assert!(prober.ask(&question).await.holds);
+    assert!(prober.ask(&question).await.holds());
 }

@@ -24,16 +24,16 @@ async fn ask(module: Module, ports: &[u16], members: &[usize]) -> Verdict {
 #[tokio::test]
 async fn a_probe_on_any_member_uses_the_first_that_answers() {
     let ports = [closed().await, http("200 OK", "2").await, http("200 OK", "3").await];
-    assert!(ask(healthy([on(ProbeOn::Any, get("body == 2"))]), &ports, &[1, 2, 3]).await.holds);
-    assert!(ask(healthy([on(ProbeOn::Any, get("body == 3"))]), &ports, &[3]).await.holds);
+    assert!(ask(healthy([on(ProbeOn::Any, get("body == 2"))]), &ports, &[1, 2, 3]).await.holds());
+    assert!(ask(healthy([on(ProbeOn::Any, get("body == 3"))]), &ports, &[3]).await.holds());
     // A question about a service has no self.
-    assert!(ask(healthy([get("body == 2")]), &ports, &[1, 2, 3]).await.holds);
+    assert!(ask(healthy([get("body == 2")]), &ports, &[1, 2, 3]).await.holds());
     let ports = [closed().await, closed().await];
     let verdict = ask(healthy([on(ProbeOn::Any, get("true"))]), &ports, &[1, 2]).await;
     assert!(verdict.says.starts_with("store@n1: GET"), "{verdict:?}");
     assert!(verdict.says.ends_with("nothing listens there (and 1 more)"), "{verdict:?}");
     let verdict = ask(healthy([on(ProbeOn::Any, get("true"))]), &ports, &[]).await;
-    assert_eq!((verdict.holds, verdict.says.as_str()), (false, "no instance can be probed"));
+    assert_eq!((verdict.holds(), verdict.says.as_str()), (false, "no instance can be probed"));
 }
 
 #[tokio::test]
@@ -45,19 +45,19 @@ async fn a_removed_instance_answers_for_its_service_when_no_member_can() {
         platform.removed.insert(id(3), removed);
         asking(platform).ask(&Question::of_service(service(), GateKind::Healthy, vec![id(1), id(2)])).await
     };
-    assert!(leaving(&[closed().await, closed().await, http("200 OK", "3").await]).await.holds);
+    assert!(leaving(&[closed().await, closed().await, http("200 OK", "3").await]).await.holds());
     let verdict = leaving(&[closed().await, http("200 OK", "2").await, http("200 OK", "3").await]).await;
-    assert!(!verdict.holds, "a member's answer counts: {verdict:?}");
+    assert!(!verdict.holds(), "a member's answer counts: {verdict:?}");
 }
 
 #[tokio::test]
 async fn a_probe_on_any_member_prefers_one_that_can_serve() {
     for status in ["503 Service Unavailable", "429 Too Many Requests"] {
         let ports = [http(status, "1").await, http("200 OK", "2").await];
-        assert!(ask(healthy([on(ProbeOn::Any, get("body == 2"))]), &ports, &[1, 2]).await.holds, "{status}");
+        assert!(ask(healthy([on(ProbeOn::Any, get("body == 2"))]), &ports, &[1, 2]).await.holds(), "{status}");
     }
     let ports = [http("503 Service Unavailable", "1").await, closed().await];
-    assert!(ask(healthy([on(ProbeOn::Any, get("status == 503 and body == 1"))]), &ports, &[1, 2]).await.holds);
+    assert!(ask(healthy([on(ProbeOn::Any, get("status == 503 and body == 1"))]), &ports, &[1, 2]).await.holds());
 }
 
 #[tokio::test]
@@ -70,7 +70,7 @@ async fn a_silent_member_does_not_hold_up_the_answer_of_another() {
     let ports = [silent, http("200 OK", "2").await];
     let slow = Probe { timeout: Duration::from_hours(24), ..on(ProbeOn::Any, get("body == 2")) };
     let verdict = tokio::time::timeout(Duration::from_mins(5), ask(healthy([slow]), &ports, &[1, 2])).await;
-    assert!(verdict.expect("it does not hang").holds);
+    assert!(verdict.expect("it does not hang").holds());
 }
 
 #[tokio::test]
@@ -92,16 +92,16 @@ async fn a_change_is_sent_to_no_third_member_after_two_that_were_too_slow() {
     let ProbeKind::Http { method, .. } = &mut flush.kind else { panic!("a request over HTTP") };
     *method = HttpMethod::Post;
     let verdict = ask(healthy([flush.clone()]), &[slow().await, slow().await, slow().await], &[1, 2, 3]).await;
-    assert!(!verdict.holds && verdict.says.ends_with("(and 1 more)"), "{verdict:?}");
+    assert!(!verdict.holds() && verdict.says.ends_with("(and 1 more)"), "{verdict:?}");
     assert_eq!(asked.load(Ordering::Relaxed), 2);
     let ports = [slow().await, closed().await, http("200 OK", "3").await];
-    assert!(ask(healthy([flush]), &ports, &[1, 2, 3]).await.holds, "a member that hangs does not prevent a change");
+    assert!(ask(healthy([flush]), &ports, &[1, 2, 3]).await.holds(), "a member that hangs does not prevent a change");
 }
 
 #[tokio::test]
 async fn a_probe_on_each_member_names_the_first_that_fails() {
     let ports = [http("200 OK", "1").await, http("200 OK", "2").await, closed().await];
-    assert!(ask(healthy([on(ProbeOn::Each, get("body < 3"))]), &ports, &[1, 2]).await.holds);
+    assert!(ask(healthy([on(ProbeOn::Each, get("body < 3"))]), &ports, &[1, 2]).await.holds());
     let verdict = ask(healthy([on(ProbeOn::Each, get("body == 1"))]), &ports, &[1, 2, 3]).await;
     assert!(verdict.says.starts_with("store@n2: GET") && verdict.says.ends_with("(and 1 more)"), "{verdict:?}");
 }
@@ -115,9 +115,9 @@ async fn what_failed_before_does_not_count_for_each_member() {
     assert_eq!(unhealthy, [id(2), id(3)].into());
     let gate = GateKind::Healthy;
     let question = |unhealthy| Question::Service { service: service(), gate, members: members.clone(), unhealthy };
-    assert!(prober.ask(&question(unhealthy)).await.holds);
+    assert!(prober.ask(&question(unhealthy)).await.holds());
     let verdict = prober.ask(&question([id(2)].into())).await;
-    assert!(!verdict.holds && verdict.says.starts_with("store@n3"), "{verdict:?}");
+    assert!(!verdict.holds() && verdict.says.starts_with("store@n3"), "{verdict:?}");
 }
 
 #[tokio::test]
@@ -125,20 +125,20 @@ async fn a_probe_on_all_members_sees_their_answers_and_errors() {
     let ports = [says("Mode: leader\n").await, says("Mode: follower\n").await, closed().await];
     let leaders =
         on(ProbeOn::All, line("srvr", "answers | selectattr('kv.Mode', 'equalto', 'leader') | list | length == 1"));
-    assert!(ask(healthy([leaders]), &ports, &[1, 2, 3]).await.holds);
+    assert!(ask(healthy([leaders]), &ports, &[1, 2, 3]).await.holds());
     let missing = "answers | rejectattr('error', 'none') | map(attribute='instance') | list == ['store@n3']";
-    assert!(ask(healthy([on(ProbeOn::All, line("srvr", missing))]), &ports, &[1, 2, 3]).await.holds);
+    assert!(ask(healthy([on(ProbeOn::All, line("srvr", missing))]), &ports, &[1, 2, 3]).await.holds());
     let count = "answers | length == service.expected and members == ['store@n1', 'store@n2']";
-    assert!(ask(healthy([on(ProbeOn::All, line("srvr", count))]), &ports, &[2, 1]).await.holds);
+    assert!(ask(healthy([on(ProbeOn::All, line("srvr", count))]), &ports, &[2, 1]).await.holds());
 }
 
 #[tokio::test]
 async fn service_expected_counts_gate_members_and_elsewhere_declared_instances() {
     let ports = [http("200 OK", "2").await, closed().await, closed().await];
     let count = on(ProbeOn::Any, get("service.expected == 2 and service.name == 'store'"));
-    assert!(ask(healthy([count]), &ports, &[1, 2]).await.holds);
+    assert!(ask(healthy([count]), &ports, &[1, 2]).await.holds());
     let module = Module { ready: Some(gate([get("service.expected == 3")])), ..module() };
-    assert!(prober(module, &ports).ask(&Question::Ready(id(1))).await.holds);
+    assert!(prober(module, &ports).ask(&Question::Ready(id(1))).await.holds());
 }
 
 #[tokio::test]
@@ -146,14 +146,14 @@ async fn a_probe_on_the_leader_asks_the_instance_that_changes_last() {
     let ports = [says("Mode: follower\n").await, says("Mode: leader\n").await];
     let mut with_last = healthy([on(ProbeOn::Leader, line("srvr", "kv.Mode == 'leader'"))]);
     with_last.rolling.last = vec![line("srvr", "kv.Mode == 'leader'")];
-    assert!(ask(with_last.clone(), &ports, &[1, 2]).await.holds);
-    assert!(!ask(with_last.clone(), &ports, &[1]).await.holds);
+    assert!(ask(with_last.clone(), &ports, &[1, 2]).await.holds());
+    assert!(!ask(with_last.clone(), &ports, &[1]).await.holds());
     let prober = prober(with_last, &ports);
-    assert!(!prober.ask(&Question::GoesLast(id(1))).await.holds);
-    assert!(prober.ask(&Question::GoesLast(id(2))).await.holds);
+    assert!(!prober.ask(&Question::GoesLast(id(1))).await.holds());
+    assert!(prober.ask(&Question::GoesLast(id(2))).await.holds());
     let mut circle = healthy([on(ProbeOn::Leader, line("srvr", "true"))]);
     circle.rolling.last = vec![on(ProbeOn::Leader, line("srvr", "true"))];
-    assert!(!ask(circle, &ports, &[1, 2]).await.holds);
+    assert!(!ask(circle, &ports, &[1, 2]).await.holds());
 }
 
 #[tokio::test]
@@ -169,11 +169,11 @@ async fn a_rule_about_one_instance_may_ask_another_one() {
     let module = Module { safe_to_stop: vec![rule], ..module() };
     let prober = prober(module, &[closed().await, port]);
     let safe = |number, rule| Question::Safe { instance: id(number), rule: super::support::name(rule) };
-    assert!(!prober.ask(&safe(1, "copies")).await.holds);
-    assert!(prober.ask(&safe(2, "copies")).await.holds);
+    assert!(!prober.ask(&safe(1, "copies")).await.holds());
+    assert!(prober.ask(&safe(2, "copies")).await.holds());
     assert_eq!(asked.load(Ordering::SeqCst), 2);
     for unknown in [safe(1, "other"), safe(7, "copies"), Question::Ready(id(7)), Question::GoesLast(id(7))] {
-        assert!(!prober.ask(&unknown).await.holds, "{unknown:?}");
+        assert!(!prober.ask(&unknown).await.holds(), "{unknown:?}");
     }
 }
 
@@ -181,10 +181,10 @@ async fn a_rule_about_one_instance_may_ask_another_one() {
 async fn a_gate_needs_all_its_probes_and_defaults_to_all_instances_ready() {
     let ports = [http("200 OK", "1").await, http("200 OK", "2").await];
     let verdict = ask(healthy([get("body == 1"), on(ProbeOn::Each, get("body == 1"))]), &ports, &[1, 2]).await;
-    assert!(!verdict.holds && verdict.says.starts_with("store@n2"), "{verdict:?}");
+    assert!(!verdict.holds() && verdict.says.starts_with("store@n2"), "{verdict:?}");
     let only_ready = Module { ready: Some(gate([get("body == 1")])), ..module() };
-    assert!(ask(only_ready.clone(), &ports, &[1]).await.holds);
-    assert!(!ask(only_ready, &ports, &[1, 2]).await.holds);
+    assert!(ask(only_ready.clone(), &ports, &[1]).await.holds());
+    assert!(!ask(only_ready, &ports, &[1, 2]).await.holds());
 }
 
 #[tokio::test]
@@ -196,7 +196,7 @@ async fn an_instance_is_probed_on_its_old_port_until_it_is_switched() {
     let declared = platform.declared[&id(1)].content_generation;
     let prober = asking(platform);
     let whole = Question::of_service(service(), GateKind::Healthy, vec![id(1)]);
-    let both = || async { [prober.ask(&Question::Ready(id(1))).await.holds, prober.ask(&whole).await.holds] };
+    let both = || async { [prober.ask(&Question::Ready(id(1))).await.holds(), prober.ask(&whole).await.holds()] };
     assert_eq!(both().await, [true, true], "it is probed where it runs");
     prober.switched(&id(1), declared);
     assert_eq!(both().await, [false, false], "it is probed where it is declared");
@@ -212,7 +212,7 @@ async fn an_instance_is_probed_on_the_port_of_its_phase() {
     instance.content_generation = Digest::of(b"phase");
     let prober = asking(platform_of(module(), &[declared]));
     prober.expect_phases(vec![instance.into()]);
-    assert!(!prober.ask(&Question::Ready(id(1))).await.holds);
+    assert!(!prober.ask(&Question::Ready(id(1))).await.holds());
     prober.switched(&id(1), Digest::of(b"phase"));
-    assert!(prober.ask(&Question::Ready(id(1))).await.holds);
+    assert!(prober.ask(&Question::Ready(id(1))).await.holds());
 }

@@ -111,7 +111,7 @@ async fn over_tls(port: u16, called: &str, trusted: &str) -> Verdict {
 
 #[track_caller]
 fn unknown(verdict: &Verdict, what: &str) {
-    assert!(!verdict.holds && verdict.unknown, "{verdict:?}");
+    assert!(verdict.is_unknown(), "{verdict:?}");
     assert!(verdict.says.contains(what), "{what:?} is not in {:?}", verdict.says);
     assert!(!verdict.says.contains("sesame"), "{:?}", verdict.says);
 }
@@ -120,9 +120,9 @@ fn unknown(verdict: &Verdict, what: &str) {
 async fn only_a_valid_certificate_of_the_ca_for_the_name_is_accepted() {
     let (mine, other) = (ca("mine"), ca("other"));
     let port = https(certificate(&mine, "127.0.0.1", 4000), None).await;
-    assert!(over_tls(port, "127.0.0.1", &mine.pem()).await.holds);
+    assert!(over_tls(port, "127.0.0.1", &mine.pem()).await.holds());
     // While one CA takes the place of another.
-    assert!(over_tls(port, "127.0.0.1", &format!("{}{}", other.pem(), mine.pem())).await.holds);
+    assert!(over_tls(port, "127.0.0.1", &format!("{}{}", other.pem(), mine.pem())).await.holds());
     unknown(&over_tls(port, "127.0.0.1", &other.pem()).await, "is signed by a CA that `ca` does not contain");
     unknown(&over_tls(port, "store.example", &mine.pem()).await, "is not for store.example but for");
     let port = https(certificate(&mine, "127.0.0.1", 2001), None).await;
@@ -133,7 +133,7 @@ async fn only_a_valid_certificate_of_the_ca_for_the_name_is_accepted() {
     assert!(verdict.says.contains("`ca` holds no certificate in PEM"), "{verdict:?}");
     let closed = super::support::closed().await;
     let verdict = over_tls(closed, "127.0.0.1", &mine.pem()).await;
-    assert!(!verdict.unknown && verdict.says.contains("nothing listens there"), "{verdict:?}");
+    assert!(!verdict.is_unknown() && verdict.says.contains("nothing listens there"), "{verdict:?}");
 }
 
 #[tokio::test]
@@ -143,7 +143,7 @@ async fn a_probe_goes_to_the_address_of_the_connection() {
         let connection = Connection { address: Some(template(address)), auth: None, logins: Vec::new(), tls: None };
         ready(secured(connection, get("status == 200")), port, &[], &[]).await
     };
-    assert!(ready_at("127.0.0.{{ 1 if to_port else 2 }}").await.holds);
+    assert!(ready_at("127.0.0.{{ 1 if to_port else 2 }}").await.holds());
     let elsewhere = ready_at("127.0.0.2").await;
     assert!(elsewhere.says.contains("nothing listens there"), "{elsewhere:?}");
 }
@@ -163,7 +163,7 @@ async fn a_client_certificate_is_sent_to_servers_that_require_one() {
         ready(secured(tls("127.0.0.1"), get("status == 200")), port, &params, &secrets).await
     };
     let good = ask(Some(&mine)).await;
-    assert!(good.holds, "{good:?}");
+    assert!(good.holds(), "{good:?}");
     unknown(&ask(None).await, "rejects our client certificate, or requires one");
     unknown(&ask(Some(&other)).await, "rejects our client certificate, or requires one");
 }
@@ -195,10 +195,10 @@ async fn http_probes_log_in_and_report_a_rejected_or_missing_password() {
         let (params, secrets) = word(secret);
         ready(module(), port, &params, &secrets).await
     };
-    assert!(ask(Secret::new("lab", "word", VALUE)).await.holds);
+    assert!(ask(Secret::new("lab", "word", VALUE)).await.holds());
     unknown(&ask(Secret::new("lab", "word", "another")).await, "rejects the value of secret `word` (it answered 401)");
     // An instance that still runs with the previous value is probed with it.
-    assert!(ask(Secret::new("lab", "word", "the next one").with_previous(VALUE)).await.holds);
+    assert!(ask(Secret::new("lab", "word", "the next one").with_previous(VALUE)).await.holds());
     unknown(&ask(Secret::new("lab", "word", "a").with_previous("b")).await, "rejects the value");
     unknown(&ask(Secret::sealed(Digest::of(b"x"))).await, "the value of secret `word` is not known here");
     // The fallback counts only where the role has no secret of its own.
@@ -206,11 +206,11 @@ async fn http_probes_log_in_and_report_a_rejected_or_missing_password() {
         let auth = Auth { secret: name(secret), fallback: Some(name(fallback)), ..connection.auth.clone().unwrap() };
         let module = secured(Connection { auth: Some(auth), ..connection.clone() }, get("status == 200"));
         let (params, secrets) = word(Secret::new("lab", "word", VALUE));
-        assert!(ready(module, port, &params, &secrets).await.holds, "{secret}, or else {fallback}");
+        assert!(ready(module, port, &params, &secrets).await.holds(), "{secret}, or else {fallback}");
     }
     // Without the secret no request has a login.
     let verdict = ready(module(), port, &[], &[]).await;
-    assert!(!verdict.holds && !verdict.unknown && verdict.says.contains("401"), "{verdict:?}");
+    assert!(verdict.fails() && verdict.says.contains("401"), "{verdict:?}");
 }
 
 #[tokio::test]
@@ -246,13 +246,13 @@ async fn a_login_line_must_succeed_before_the_probe() {
         ready(module, port, &params, &secrets).await
     };
     let good = ask(Some(Secret::new("lab", "word", VALUE))).await;
-    assert!(good.holds, "{good:?}");
-    assert!(ask(Some(Secret::new("lab", "word", "next").with_previous(VALUE))).await.holds);
+    assert!(good.holds(), "{good:?}");
+    assert!(ask(Some(Secret::new("lab", "word", "next").with_previous(VALUE))).await.holds());
     unknown(&ask(Some(Secret::new("lab", "word", "sesame, wrong"))).await, "(it answered -WRONG");
     let injected = ask(Some(Secret::new("lab", "word", "a\nASK"))).await;
-    assert!(injected.says.contains("has a line end in it") && !injected.holds, "{injected:?}");
+    assert!(injected.says.contains("has a line end in it") && !injected.holds(), "{injected:?}");
     let nobody = ask(None).await;
-    assert!(!nobody.holds && !nobody.unknown && nobody.says.contains("-WHO"), "{nobody:?}");
+    assert!(nobody.fails() && nobody.says.contains("-WHO"), "{nobody:?}");
 }
 
 /// The client's side of SASL PLAIN, and the question behind it.
@@ -298,7 +298,7 @@ async fn probes_log_in_to_a_broker_with_sasl_plain() {
         ready(module, port, &params, &secrets).await
     };
     let good = ask(Secret::new("lab", "word", VALUE)).await;
-    assert!(good.holds, "{good:?}");
+    assert!(good.holds(), "{good:?}");
     unknown(&ask(Secret::new("lab", "word", "wrong")).await, "(it answered error 58)");
-    assert!(ask(Secret::new("lab", "word", "next").with_previous(VALUE)).await.holds);
+    assert!(ask(Secret::new("lab", "word", "next").with_previous(VALUE)).await.holds());
 }

@@ -24,7 +24,7 @@ async fn what_a_rule_asks_for_each_instance_alike_is_asked_once() {
     check_stop_rules(&platform, &mut inventory, &all, &asking(platform.clone())).await;
 
     let verdicts = inventory.services[&service()].safe.iter();
-    let safe: BTreeMap<_, _> = verdicts.map(|(id, rules)| (id.clone(), rules[&name("copies")].holds)).collect();
+    let safe: BTreeMap<_, _> = verdicts.map(|(id, rules)| (id.clone(), rules[&name("copies")].holds())).collect();
     assert_eq!(safe, [(id(1), true), (id(2), false), (id(3), true), (id(4), true)].into());
     assert_eq!(asked.load(Ordering::SeqCst), 2, "for all, and again for the one that is not safe");
 }

@@ -92,7 +92,7 @@ fn state(answer: &GateAnswer) -> GateState {
         gate: answer.gate.clone(),
         role: answer.instance.as_ref().map(|id| id.role.to_string()),
         instance: answer.instance.clone(),
-        holds: answer.verdict.holds,
+        holds: answer.verdict.holds(),
         says: printable(&answer.verdict.says, LONGEST),
     }
 }

@@ -58,6 +58,7 @@ async fn an_incomplete_input_changes_nothing() {
             what: HoldKind::RolledBack,
             from: Some(one.content_generation),
             to: None,
+            failed: false,
         };
         let size = serde_json::to_vec(&held).expect("JSON").len();
         let hold = || Op::Hold { host: host(), instance: Arc::clone(&one), held: Some(held.clone()) };

@@ -261,8 +261,14 @@ async fn records_are_kept_seen_and_removed() {
         setting: Name::new("allocation").expect("name"),
         value: serde_json::json!({"a": "it's \"x\"\n"}),
     };
-    let held =
-        Hold { by: "me".to_owned(), why: "it's\n\u{1b}".to_owned(), what: HoldKind::Stopped, from: None, to: None };
+    let held = Hold {
+        by: "me".to_owned(),
+        why: "it's\n\u{1b}".to_owned(),
+        what: HoldKind::Stopped,
+        from: None,
+        to: None,
+        failed: false,
+    };
     let name = "one.allocation.json".to_owned();
     lab.run(Op::WriteUndo { host: host(), name: name.clone(), record: record.clone() }).await.expect("written");
     lab.run(Op::Hold { host: host(), instance: Arc::clone(&one), held: Some(held.clone()) }).await.expect("held");

@@ -175,7 +175,14 @@ async fn a_failed_start_gives_its_reason_and_a_held_instance_stays_down() {
     let tail = lab.machine.tail(&one, 1).await.expect("tail");
     assert_eq!(tail.last().map(String::as_str), Some(r"bad setting \u{1b}[2J"));
     assert!(matches!(lab.observe(&[&one]).await.instances["one"].process, ProcessObservation::Dead { .. }));
-    let held = Hold { by: "me".to_owned(), why: "test".to_owned(), what: HoldKind::Stopped, from: None, to: None };
+    let held = Hold {
+        by: "me".to_owned(),
+        why: "test".to_owned(),
+        what: HoldKind::Stopped,
+        from: None,
+        to: None,
+        failed: false,
+    };
     let (host, instance) = (Arc::clone(&lab.host), Arc::clone(&one));
     lab.run(Op::Hold { host, instance, held: Some(held) }).await.expect("held");
     let error = lab.start(&one).await.expect_err("held");

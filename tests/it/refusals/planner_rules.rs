@@ -76,7 +76,7 @@ pub(super) fn cases() -> Vec<Case> {
         Case::new("a service that refuses the declared password", Refusal::UNASKED).when(|platform, inventory| {
             let id = platform.declared.keys().find(|id| id.to_string() == "redis@node1").expect("declared");
             let service = inventory.services.get_mut(&platform.declared[id].service).expect("observed");
-            let verdict = Verdict { holds: false, unknown: true, says: "it does not take the value".to_owned() };
+            let verdict = Verdict::rejected("it does not take the value");
             service.ready.insert(id.clone(), verdict);
         }),
         Case::new("a prefix without write permission", Refusal::PRIVILEGE).when(|_, inventory| {

@@ -69,7 +69,7 @@ fn unjudged(module: &Module, found: &mut Found) {
 
 /// The answer of a service that forbids a step.
 fn forbidden() -> Verdict {
-    Verdict { holds: false, unknown: false, says: "what the rule says of the answer".to_owned() }
+    Verdict::no("what the rule says of the answer")
 }
 
 /// The effect of a rule that asks a service.

@@ -30,7 +30,7 @@ pub(crate) fn process<'a>(inventory: &'a mut Inventory, instance: &str) -> &'a m
 pub(crate) fn not_ready(inventory: &mut Inventory, instance: &str) {
     for service in inventory.services.values_mut() {
         if let Some(verdict) = service.ready.get_mut(&id(instance)) {
-            *verdict = Verdict { holds: false, unknown: false, says: "refused".to_owned() };
+            *verdict = Verdict::no("refused");
         }
     }
 }

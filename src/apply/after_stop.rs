@@ -1,17 +1,16 @@
 //! Tells a service that a removed instance gives up its vote, and that it has stopped, so that the service can forget it.
 
-use super::events::EventKind;
 use super::run::Run;
 use super::step_error::{Cause, StepError};
 use super::subject::EventSubject;
+use super::wait::{EVEN_PAUSES, EarlyEnd, Unmet, Wait};
 use crate::desired::Instance;
 use crate::model::DrainSetting;
 use crate::plan::Step;
 use std::time::Duration;
 
 /// A service may need a moment to notice the stop.
-const TRIES: u32 = 10;
-const PAUSE: Duration = Duration::from_secs(1);
+const WITHIN: Duration = Duration::from_secs(20);
 
 impl Run<'_> {
     /// Writes the settings of `resign`. The others may have no majority without that, so a failure keeps the instance.
@@ -19,28 +18,28 @@ impl Run<'_> {
         let (service, Some(drain)) = (&instance.service, &instance.module.drain) else { return Ok(()) };
         for resign in instance.drain_settings(&drain.resign) {
             let setting = &resign.setting;
-            let to = instance.drained_value(resign, &self.read_setting(&step.id, service, setting).await?);
+            let to = instance.drained_value(resign, &self.setting(&step.id, service, setting).read().await?);
             let to = to.map_err(|error| StepError::new(Cause::Setting, format!("{setting} of {service}: {error}")))?;
             if let Some(to) = to {
-                self.write_setting(&step.id, service, setting, &to).await?;
+                self.setting(&step.id, service, setting).write(&to).await?;
             }
         }
         Ok(())
     }
 
     /// Writes the settings of `after-stop`. The instance is gone either way, so a failure is a warning.
-    pub(crate) async fn after_stop(&self, instance: &Instance) -> Result<(), StepError> {
+    pub(crate) async fn after_stop(&self, step: &Step, instance: &Instance) -> Result<(), StepError> {
         let Some(drain) = &instance.module.drain else { return Ok(()) };
+        let wait = Wait::new(&step.id, EventSubject::Instance(instance.id.clone()), "forgotten by its service", WITHIN);
+        let wait = Wait { pauses: EVEN_PAUSES, ends: EarlyEnd::Never, ..wait };
         for setting in instance.drain_settings(&drain.after_stop) {
-            for attempt in 1..=TRIES {
-                self.locks_held().await?;
-                let Err(why) = self.write_after_stop(instance, setting).await else { break };
-                if attempt < TRIES {
-                    tokio::time::sleep(PAUSE).await;
-                } else {
+            let write = async || self.write_after_stop(instance, setting).await.map_err(Unmet::unanswered);
+            match self.wait_for(&wait, write).await {
+                Err(StepError { expiry: Some(_), answer: Some(why), .. }) => {
                     let text = format!("it has stopped, but {} may still list it: {why}", instance.service);
-                    self.tell(EventKind::Warned { subject: EventSubject::Instance(instance.id.clone()), text }).await;
+                    self.warn(wait.subject.clone(), text).await;
                 }
+                result => result?,
             }
         }
         Ok(())

@@ -1,9 +1,9 @@
 //! The backup of a service before a step without a way back.
 
-use super::gate::Wait;
 use super::run::Run;
 use super::step_error::{Cause, StepError};
 use super::subject::EventSubject;
+use super::wait::Wait;
 use crate::host::Question;
 use crate::model::{BackupSection, BackupStage, ServiceName};
 use crate::plan::StepId;
@@ -31,7 +31,6 @@ impl Run<'_> {
         ];
         for (stage, condition, within) in stages {
             let wait = Wait::new(step, EventSubject::Service(service.clone()), condition, within);
-            let wait = Wait { ends_when_halting: true, ..wait };
             let question = Question::Backup { service: service.clone(), stage, started };
             self.wait(&wait, &question).await.map_err(|trouble| self.with_waiver(service, trouble))?;
         }

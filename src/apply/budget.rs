@@ -16,7 +16,7 @@ impl Run<'_> {
 
     /// An error when `max-unavailable` has no room for one more instance.
     pub(crate) fn check_budget(&self, instance: &Instance, down: &BTreeSet<&InstanceId>) -> Result<(), String> {
-        if self.waived(Refusal::MAX_UNAVAILABLE) || self.mutated(Mutation::BatchTooLarge) {
+        if self.plan.waives(Refusal::MAX_UNAVAILABLE) || self.mutated(Mutation::BatchTooLarge) {
             return Ok(());
         }
         let budget = self.budget_of(instance);
@@ -38,16 +38,11 @@ impl Run<'_> {
         let staying = || others.iter().filter(|other| other.votes);
         let left = staying().filter(|voter| !down.contains(&voter.id)).count();
         let voters = Voters { total: staying().count() + stopping, up: left + stopping };
-        let is_accepted_outage = stopping == 1 && (voters.are_too_few() || self.waived(Refusal::QUORUM));
+        let is_accepted_outage = stopping == 1 && (voters.are_too_few() || self.plan.waives(Refusal::QUORUM));
         if stopping <= voters.spare() || is_accepted_outage {
             return Ok(());
         }
         Err(format!("only {left} of {} voters would be left, which is no majority{}", voters.total, already_down(down)))
-    }
-
-    /// Whether the operator has waived a refusal.
-    pub(crate) fn waived(&self, name: &str) -> bool {
-        self.plan.refusals.iter().any(|refusal| refusal.name.as_str() == name && refusal.waived.is_some())
     }
 }
 

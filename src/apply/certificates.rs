@@ -1,5 +1,6 @@
 //! New keys and certificates: they are prepared with the staging, put into place by a roll, and seen on a new connection.
 
+use super::retry::retried;
 use super::roll::{Halt, InstanceRoll};
 use super::run::Run;
 use super::step_error::{Cause, StepError};
@@ -72,7 +73,8 @@ impl Run<'_> {
         let (own, client) =
             (CertificateOrder::for_instance(tls), tls.client.as_ref().map(CertificateOrder::for_client));
         self.tls_work(instance, TlsWork::MakeKeys { instance: own.clone(), client: client.clone() }).await?;
-        let requests = self.host(&instance.id.host)?.signing_requests(instance).await?;
+        let host = self.host(&instance.id.host)?;
+        let requests = retried(async || host.signing_requests(instance).await).await?;
         let failed = |error| StepError::new(Cause::Signing, format!("{} gets no certificate: {error}", instance.id));
         let chain = signers.sign(&tls.ca, &own, &requests.instance).await.map_err(failed)?;
         let Some(client) = client else { return Ok((chain, None)) };

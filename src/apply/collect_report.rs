@@ -8,6 +8,7 @@ use super::subject::EventSubject;
 use crate::desired::Instance;
 use crate::host::{FailureKind, ProcessState};
 use crate::inventory::printable;
+use crate::model::InstanceId;
 use crate::plan::{ActionKind, StepId};
 use std::time::Duration;
 use tokio::time::timeout;
@@ -52,7 +53,7 @@ impl Run<'_> {
             errors: errors.iter().map(|line| printable(line, WIDTH)).collect(),
             log: log.into_iter().take(LINES * 4).map(|line| printable(&line, WIDTH)).collect(),
             then: NOTHING_ELSE.to_owned(),
-            next: next_command(&trouble.cause).to_owned(),
+            next: next_after(trouble),
         }
     }
 }
@@ -65,12 +66,32 @@ fn process_state(life: &ProcessState) -> String {
     }
 }
 
+fn next_after(trouble: &StepError) -> String {
+    match trouble.limit() {
+        Some(limit) if trouble.is_slow() => format!("esapply          # it may only be slow: first raise {limit}"),
+        Some(limit) => format!("{}; if it is only slow, raise {limit}", next_command(&trouble.cause)),
+        None => next_command(&trouble.cause).to_owned(),
+    }
+}
+
+/// The next command after a rollback. Another limit changes no generation, so it does not end the hold.
+pub(super) fn next_after_rollback(trouble: &StepError, id: &InstanceId) -> String {
+    let correct = "esplan --diff full    # correct cluster.kdl, then run esapply again";
+    match trouble.limit() {
+        Some(limit) if trouble.is_slow() => {
+            format!("esapply release {id} && esapply    # it may only be slow: first raise {limit}")
+        }
+        Some(limit) => format!("{correct}; if it is only slow, raise {limit}, and run esapply release {id} first"),
+        None => correct.to_owned(),
+    }
+}
+
 const fn next_command(cause: &Cause) -> &'static str {
     match cause {
         Cause::Gate => "esplan status    # shows what is wrong; correct cluster.kdl, then run esapply again",
         Cause::Unsafe | Cause::Leader => "esplan status    # wait until the service is healthy, then run esapply again",
         Cause::Host(FailureKind::Stuck) => {
-            "esplan status    # wait until the process has ended, then run esapply again"
+            "esplan status    # wait until the process has ended, then run esapply again; `limits stop=` in its role gives it more time"
         }
         Cause::Host(FailureKind::Unreachable) | Cause::LockLost => {
             "esplan           # when the host is back, or with --without HOST"

@@ -17,7 +17,7 @@ impl Run<'_> {
     /// The question whether an instance serves, at the version of its current generation.
     pub(crate) fn serves_current_generation(&self, id: &InstanceId) -> Question {
         let switched = self.state().switched.get(id).copied();
-        let seen = || self.observed(&id.host)?.instances.get(id.role.as_str())?.current;
+        let seen = || self.inventory.instance(id)?.current;
         let current = switched.or_else(seen);
         let instance = self.platform.declared.get(id);
         match instance.zip(current).and_then(|(instance, current)| self.version_of(instance, current)) {

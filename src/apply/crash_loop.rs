@@ -3,7 +3,7 @@
 
 use super::roll::InstanceRoll;
 use super::step_error::{Cause, StepError};
-use crate::host::{Op, ProcessState};
+use crate::host::Op;
 use crate::inventory::ProcessObservation;
 use std::sync::Arc;
 
@@ -12,18 +12,18 @@ impl InstanceRoll<'_> {
     /// serve, so the plan is stale. The next plan judges its stop.
     pub(super) async fn end_crash_loop(&self) -> Result<(), StepError> {
         let (run, id) = (self.run, &self.instance.id);
-        let observed = run.observed(&id.host).and_then(|host| host.instances.get(id.role.as_str()));
+        let observed = run.inventory.instance(id);
         let had_died = observed.is_some_and(|observed| matches!(observed.process, ProcessObservation::Dead { .. }));
         if !had_died || run.state().started.contains(id) {
             return Ok(());
         }
-        let why = match run.host(&id.host)?.process_state(&self.instance).await {
-            Ok(ProcessState::Down { .. }) => {
+        let why = match run.runs(&self.instance).await {
+            Ok(false) => {
                 let (host, instance) = (run.desired_host(&id.host)?, Arc::clone(&self.instance));
                 return run.operate(&Op::Stop { host, instance, within: self.instance.process.stop_within }).await;
             }
-            Ok(ProcessState::Running { .. }) => format!("{id} was started again since the plan was made"),
-            Err(error) => format!("{id} may have been started again since the plan was made ({error})"),
+            Ok(true) => format!("{id} was started again since the plan was made"),
+            Err(trouble) => format!("{id} may have been started again since the plan was made ({})", trouble.why),
         };
         Err(StepError::new(Cause::Stale(id.host.clone()), why))
     }

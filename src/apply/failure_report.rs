@@ -33,6 +33,9 @@ pub struct FailureReport {
 /// How `then` ends after the failure of an instance that changed alone.
 pub(super) const NOTHING_ELSE: &str = "nothing else was changed";
 
+/// `then` of a failure after the last step.
+pub(super) const ALL_DONE: &str = "all steps are done, and nothing was rolled back";
+
 impl FailureReport {
     /// Says what became of the instances that changed at the same time.
     pub(super) fn add_others_of_wave(&mut self, failed: usize, changed: usize) {

@@ -1,9 +1,10 @@
 //! Tells the faults that a service had before the run from those that the run causes. Gates accept only the first.
 
-use super::events::EventKind;
+use super::retry::retried;
 use super::run::Run;
 use super::subject::EventSubject;
 use crate::desired::DesiredService;
+use crate::inventory::Verdict;
 use crate::model::{FaultRule, ServiceName};
 use crate::plan::{Step, StepKind};
 use std::sync::Arc;
@@ -27,7 +28,8 @@ impl Run<'_> {
     async fn accept_faults(&self, service: &DesiredService) {
         let (services, name) = (self.connections.services(), &service.name);
         let observed = self.inventory.services.get(name);
-        if !observed.is_some_and(|observed| observed.ready.values().any(|verdict| verdict.holds())) {
+        let may_serve = observed.map_or(0, |seen| seen.ready.values().filter(|verdict| !verdict.fails()).count());
+        if may_serve == 0 {
             blocking(service)
                 .filter(|rule| rule.passes_at_start)
                 .for_each(|rule| services.ignore_fault(name, &rule.name));
@@ -37,13 +39,15 @@ impl Run<'_> {
         let is_accepted = |rule: &&FaultRule| {
             !rule.needs_waiver
                 || !self.plan.stops_serving_instance(name)
-                || self.waived(service.module.rule(rule.name.as_str()).as_str())
+                || self.plan.waives(service.module.rule(rule.name.as_str()).as_str())
         };
+        let shows_outage =
+            |healthy: &Verdict| healthy.fails() || (healthy.is_unknown() && may_serve < service.instances.len());
+        let was_down = observed.and_then(|seen| seen.healthy.as_ref()).is_some_and(shows_outage);
         for rule in blocking(service).filter(is_accepted) {
-            let Err(why) = services.accept_fault(name, &rule.name).await else { continue };
+            let Err(why) = retried(async || services.accept_fault(name, &rule.name).await).await else { continue };
             // Without a majority of its voters a service answers nothing: this run starts it.
-            if rule.passes_at_start && observed.is_some_and(|seen| seen.healthy.as_ref().is_some_and(|is| !is.holds()))
-            {
+            if rule.passes_at_start && was_down {
                 services.ignore_fault(name, &rule.name);
             } else {
                 self.warn_of(name, format!("{why}; the gates will take all of it for new")).await;
@@ -55,15 +59,15 @@ impl Run<'_> {
     pub(super) async fn tell_remaining_faults(&self, name: &ServiceName) {
         let planned = |rule: &FaultRule| self.inventory.services.get(name)?.faults.get(&rule.name)?.as_ref().ok();
         for rule in self.platform.services.get(name).into_iter().flat_map(blocking) {
-            let found = self.connections.services().fault(name, &rule.name).await;
-            if let Some(says) = found.ok().flatten().filter(|says| planned(rule) != Some(says)) {
+            let found = retried(async || self.connections.services().fault(name, &rule.name).await).await;
+            if let Some(says) = found.unwrap_or_else(Some).filter(|says| planned(rule) != Some(says)) {
                 self.warn_of(name, says).await;
             }
         }
     }
 
     async fn warn_of(&self, service: &ServiceName, text: String) {
-        self.tell(EventKind::Warned { subject: EventSubject::Service(service.clone()), text }).await;
+        self.warn(EventSubject::Service(service.clone()), text).await;
     }
 }
 

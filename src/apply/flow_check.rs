@@ -1,20 +1,22 @@
 //! Finds out before a change whose heartbeats arrive. Gates wait only for these hosts, so that a change is not blamed for
-//! what was broken before it, and a repair is not blocked.
+//! what was broken before it, and a repair is not blocked. A host whose heartbeats can't be read is not broken: they must
+//! arrive at the end of the run.
 
+use super::flow_hosts::LastHeartbeats;
 use super::flow_state::FlowBeforeChanges;
-use super::flow_wait::{ARRIVE, ASK_EVERY, AwaitedHeartbeats, HeartbeatDemand};
-use super::flow_watch::{FlowWatch, LastHeartbeats, named};
-use super::gate::Wait;
+use super::flow_wait::{AwaitedHeartbeats, HeartbeatDemand, unread_store};
+use super::flow_watch::{FlowWatch, named};
 use super::run::Run;
-use super::step_error::StepError;
-use super::subject::EventSubject;
+use super::step_error::{Cause, StepError};
+use super::wait::Wait;
 use crate::inventory::{HeartbeatArrivals, HeartbeatRange, WrittenHeartbeat};
 use crate::model::{HostName, ServiceName};
-use crate::plan::{Step, StepId, StepKind, Wave};
+use crate::plan::{HeartbeatGate, Step, StepId, Wave};
 use std::collections::BTreeSet;
+use std::time::Duration;
 
-/// How often the store is asked before it counts as down.
-const TRIES: u32 = 3;
+/// How long unreadable heartbeats delay the run on a platform with a broken service, which may be their store.
+const BEFORE_REPAIR: Duration = Duration::from_secs(3);
 
 impl Run<'_> {
     /// Checks the flow before a step that may disturb it, unless the last check is good enough for the step.
@@ -31,6 +33,10 @@ impl Run<'_> {
         {
             return Err(trouble);
         }
+        // A change of the writers may be what makes heartbeats readable.
+        if step.wave == Some(Wave::Canary) && *service != watch.flow.service.name && !self.must_finish(step) {
+            watch.refuse_doubt(&step.id)?;
+        }
         self.state().flow.changed.insert(service.clone());
         Ok(())
     }
@@ -38,46 +44,99 @@ impl Run<'_> {
     /// Checks the flow before the first turn of a maintenance.
     pub(super) async fn check_flow(&self, step: &StepId) -> Result<(), StepError> {
         let Some(watch) = self.flow_watch() else { return Ok(()) };
-        watch.check(step).await
+        watch.check(step).await?;
+        watch.refuse_doubt(step)
     }
 }
 
 impl FlowWatch<'_> {
     fn needs_check(&self, step: &Step, service: &ServiceName) -> bool {
-        let is_canary = match &step.kind {
-            StepKind::Repair { setting, .. } => self.is_canary_of_setting(step, service, setting),
-            kind => kind.rolls().iter().any(|roll| self.is_canary(step, roll)),
-        };
-        let carries = step.kind.rolls().iter().any(|roll| self.gate_of(roll).is_some());
         let state = self.run.state();
         let changed = &state.flow.changed;
-        state.flow.before.is_none()
-            || (is_canary && !changed.is_empty())
-            || (carries && changed.iter().any(|other| other != service))
+        match self.run.plan.heartbeat_gate(step) {
+            _ if state.flow.before.is_none() => true,
+            _ if !state.recreated.is_empty() => false,
+            None => false,
+            Some(HeartbeatGate::Carried) => changed.iter().any(|other| other != service),
+            Some(HeartbeatGate::Canary | HeartbeatGate::CanaryIfReversible) => !changed.is_empty(),
+        }
+    }
+
+    /// No canary begins that heartbeats could not judge, unless the platform needs a repair.
+    fn refuse_doubt(&self, step: &StepId) -> Result<(), StepError> {
+        let Some(doubt) = self.run.state().flow.doubt.clone().filter(|_| !self.needs_repair()) else { return Ok(()) };
+        Err(self.explained(doubt, &self.wait(step, self.subject()), "before the canary").gate_as(Cause::Unsafe))
+    }
+
+    /// Whether a service that was installed before the run is broken, or has a fault.
+    fn needs_repair(&self) -> bool {
+        let inventory = self.run.inventory;
+        let is_installed =
+            |id| inventory.instance(id).is_some_and(|seen| seen.current.is_some() && seen.held.is_none());
+        let mut installed =
+            self.run.platform.services.values().filter(|service| service.instances.iter().any(is_installed));
+        installed.any(|service| self.was_broken(service))
+            || inventory.services.values().any(|seen| seen.faults.values().any(Result::is_ok))
     }
 
     /// Waits for the next heartbeat of each host, and notes the hosts from which it arrives.
     async fn check(&self, step: &StepId) -> Result<(), StepError> {
-        let mut hosts = self.hosts();
-        hosts.retain(|host| !self.is_new(host) || self.run.state().flow.working.contains_key(host));
-        // A wait would only delay the start of what is down.
-        hosts.retain(|host| self.has_way(host));
-        let last = self.without_late_hosts(self.read_last(&hosts).await).await;
-        let next = |(host, last): (&HostName, &WrittenHeartbeat)| {
-            (host.clone(), AwaitedHeartbeats::up_to_next(last.number + 1, last, true))
-        };
-        let mut demand = HeartbeatDemand { by_host: last.iter().map(next).collect(), takes_any: false };
-        let mut arrivals = HeartbeatArrivals::default();
-        if !demand.by_host.is_empty() && !self.is_waived() {
-            self.add_bursts(&mut demand).await;
-            let limit = if self.is_recovering() { self.flow.within } else { self.flow.late };
-            let wait = Wait::new(step, EventSubject::Service(self.flow.service.name.clone()), ARRIVE, limit);
-            arrivals = self.await_demand(&wait, &demand).await?.arrivals;
+        if self.run.plan.waives(self.flow.service.module.heartbeats_waiver().as_str()) {
+            return Ok(());
         }
-        for text in self.note_result(demand, &arrivals) {
+        let mut unknown = self.hosts();
+        unknown.retain(|host| !self.is_new(host) || self.run.state().flow.working.contains_key(host));
+        // A wait would only delay the start of what is down.
+        unknown.retain(|host| self.has_way(host));
+        let mut wait = self.wait(step, self.subject());
+        if self.needs_repair() && !self.is_recovering() {
+            wait.within = BEFORE_REPAIR;
+        }
+        let mut last = LastHeartbeats::new();
+        let mut doubt = doubt_of(self.await_readings(&wait, &mut unknown, &mut last).await)?;
+        let (mut demand, mut arrivals) = Default::default();
+        if let Some(unread) = doubt_of(self.await_next(&wait, &last, &mut demand, &mut arrivals).await)? {
+            unknown.extend(last.into_keys());
+            doubt = Some(unread);
+        }
+        let mut warnings = self.note_result(demand, &arrivals, &unknown);
+        if let Some(says) = doubt.as_ref().map(|doubt| doubt.answer.as_ref().unwrap_or(&doubt.why)) {
+            warnings.push(format!("{says}; heartbeats from {} must arrive at the end of the run", named(&unknown)));
+        }
+        {
+            let flow = &mut self.run.state().flow;
+            flow.doubt = doubt.filter(|_| flow.working.is_empty());
+            flow.expected.extend(unknown);
+        }
+        for text in warnings {
             self.warn(text).await;
         }
         Ok(())
+    }
+
+    /// Demands the next heartbeat of the hosts that are worth a wait: what they write has not been late for a while.
+    async fn await_next(
+        &self,
+        wait: &Wait<'_>,
+        last: &LastHeartbeats,
+        demand: &mut HeartbeatDemand,
+        arrivals: &mut HeartbeatArrivals,
+    ) -> Result<(), StepError> {
+        let in_time = self.flow.count_in(self.flow.late);
+        let recent =
+            |last: &WrittenHeartbeat| last.range(last.number.saturating_sub(in_time), WrittenHeartbeat::HIGHEST);
+        let recent: Vec<HeartbeatRange> = last.values().map(recent).collect();
+        let recent =
+            self.run.wait_for(wait, async || self.arrived(&recent).await.map_err(|why| unread_store(&why))).await?;
+        for (host, last) in last {
+            let is_in_time = last.number <= in_time || recent.newest(&last.series) > 0;
+            if is_in_time || self.run.state().flow.working.contains_key(host) {
+                demand.by_host.insert(host.clone(), AwaitedHeartbeats::up_to_next(last.number + 1, last, true));
+            }
+        }
+        self.add_bursts(wait, demand).await?;
+        let within = if self.is_recovering() { self.flow.within } else { self.flow.late };
+        self.await_demand(&Wait { within, ..wait.clone() }, demand, arrivals).await
     }
 
     /// Whether the flow has worked, and should return by itself after the changes so far. That may take a while.
@@ -86,41 +145,13 @@ impl FlowWatch<'_> {
         !flow.working.is_empty() && !flow.may_await_carriers
     }
 
-    /// Leaves out the hosts that are not worth a wait: they write nothing, or what they write has been late for a while.
-    async fn without_late_hosts(&self, mut last: LastHeartbeats) -> LastHeartbeats {
-        last.retain(|_, last| !self.flow.is_late(last.age_of(last.time)));
-        let in_time = self.flow.count_in(self.flow.late);
-        let recent =
-            |last: &WrittenHeartbeat| last.range(last.number.saturating_sub(in_time), WrittenHeartbeat::HIGHEST);
-        let arrivals = self.arrived_soon(&last.values().map(recent).collect::<Vec<_>>()).await;
-        let state = self.run.state();
-        last.retain(|host, last| {
-            let is_in_time = |arrivals: &HeartbeatArrivals| last.number <= in_time || arrivals.newest(&last.series) > 0;
-            state.flow.working.contains_key(host) || arrivals.as_ref().is_some_and(is_in_time)
-        });
-        last
-    }
-
-    /// The answer of the store, unless it gives none for a few seconds.
-    async fn arrived_soon(&self, ranges: &[HeartbeatRange]) -> Option<HeartbeatArrivals> {
-        for attempt in 1..=TRIES {
-            match self.arrived(ranges).await {
-                Ok(arrivals) => return Some(arrivals),
-                Err(why) if attempt == TRIES => self.warn(format!("heartbeats can't be read: {why}")).await,
-                Err(_) => tokio::time::sleep(ASK_EVERY).await,
-            }
-        }
-        None
-    }
-
     /// Records the hosts that work. Returns warnings about what is new in that.
-    fn note_result(&self, demand: HeartbeatDemand, arrivals: &HeartbeatArrivals) -> Vec<String> {
+    fn note_result(&self, demand: HeartbeatDemand, arrivals: &HeartbeatArrivals, unknown: &[HostName]) -> Vec<String> {
         let has_gap = |awaited: &AwaitedHeartbeats| {
             arrivals.lacking_up_to(&awaited.range(), arrivals.newest(&awaited.last.series)) > 0
         };
         let is_partial = demand.by_host.values().any(has_gap);
         let established: Vec<HostName> = self.hosts().into_iter().filter(|host| !self.is_new(host)).collect();
-        let is_waived = self.is_waived();
         let mut state = self.run.state();
         let flow = &mut state.flow;
         let worked = std::mem::take(&mut flow.working);
@@ -132,7 +163,7 @@ impl FlowWatch<'_> {
                 flow.confirm(&host, awaited.last);
             }
         }
-        let is_broken = |host: &HostName| !is_waived && !flow.working.contains_key(host);
+        let is_broken = |host: &HostName| !unknown.contains(host) && !flow.working.contains_key(host);
         let (broken, when): (BTreeSet<HostName>, _) = match flow.before {
             None => (established.into_iter().filter(is_broken).collect(), "before the first change"),
             Some(_) => (worked.into_keys().filter(is_broken).collect(), "after the changes so far"),
@@ -147,5 +178,13 @@ impl FlowWatch<'_> {
         }
         flow.before.get_or_insert(FlowBeforeChanges { broken, was_partial: is_partial });
         warnings
+    }
+}
+
+/// Why a wait has found out nothing, if so. One that runs out of time with answers has found that heartbeats do not arrive.
+fn doubt_of(result: Result<(), StepError>) -> Result<Option<StepError>, StepError> {
+    match result {
+        Err(trouble) if trouble.cause != Cause::Gate => Err(trouble),
+        result => Ok(result.err().filter(|trouble| trouble.expiry.is_none() || trouble.is_unanswered())),
     }
 }

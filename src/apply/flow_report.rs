@@ -1,18 +1,16 @@
 //! What a run has cost: the heartbeats that were written during it, and what became of them.
 
 use super::flow_state::SentHeartbeats;
-use super::flow_wait::{ARRIVE, ASK_EVERY};
 use super::flow_watch::{FlowWatch, named};
-use super::gate::Wait;
 use super::outcome::{HeartbeatReport, RunEnd};
 use super::run::Run;
-use super::subject::EventSubject;
+use super::wait::{EarlyEnd, Unmet, Wait};
 use crate::history::HeartbeatCount;
 use crate::inventory::{HeartbeatArrivals, HeartbeatRange};
 use crate::model::HostName;
 use crate::plan::StepId;
 use std::collections::{BTreeMap, BTreeSet};
-use tokio::time::{Instant, sleep_until};
+use tokio::time::Instant;
 
 /// The heartbeats of each host.
 type SentByHost = BTreeMap<HostName, Vec<SentHeartbeats>>;
@@ -31,21 +29,16 @@ impl Run<'_> {
         }
     }
 
-    /// Counts the heartbeats of the run. `None` without a flow, and for an operator who has interrupted twice.
+    /// Counts the heartbeats of the run. `None` without a flow.
     pub(super) async fn report_heartbeats(&self, end: &RunEnd) -> Option<HeartbeatReport> {
-        let watch = self.flow_watch()?;
-        tokio::select! {
-            biased;
-            () = self.cancel.forced() => None,
-            report = watch.report(end) => Some(report),
-        }
+        Some(self.flow_watch()?.report(end).await)
     }
 }
 
 impl FlowWatch<'_> {
     async fn report(&self, end: &RunEnd) -> HeartbeatReport {
         let hosts = self.hosts();
-        let last = self.read_last(&hosts).await;
+        let last = self.read_last(&hosts).await.last;
         let sent = self.run.state().flow.sent.clone();
         let total = sent.values().flatten().map(|one| one.range.size()).fold(0, u64::saturating_add);
         let mut count = HeartbeatCount { sent: total, ..HeartbeatCount::default() };
@@ -74,7 +67,7 @@ impl FlowWatch<'_> {
         let state = self.run.state();
         let stops = self.run.plan.has_stops();
         let is_back = !state.rolled_back.is_empty() || state.flow.has_put_back;
-        if !stops && (*end == RunEnd::Done || is_back) { state.flow.have_worked.clone() } else { BTreeSet::new() }
+        if !stops && (*end == RunEnd::Done || is_back) { state.flow.expected.clone() } else { BTreeSet::new() }
     }
 
     /// Waits for the heartbeats that are on their way, at most for the limit of the flow. Unless the last one of a
@@ -84,42 +77,32 @@ impl FlowWatch<'_> {
         sent: &SentByHost,
         recovering: &BTreeSet<HostName>,
     ) -> Result<HeartbeatArrivals, String> {
-        let (step, subject) = (StepId("count heartbeats".to_owned()), self.flow.service.name.clone());
-        let wait = Wait::new(&step, EventSubject::Service(subject), ARRIVE, self.flow.within);
+        let step = StepId("count heartbeats".to_owned());
+        let wait = Wait { ends: EarlyEnd::AtInterrupt, finishes_check: true, ..self.wait(&step, self.subject()) };
         let ranges: Vec<HeartbeatRange> = sent.values().flatten().map(|one| one.range.clone()).collect();
-        let began = Instant::now();
-        let (mut advanced, mut fewest) = (began, u64::MAX);
-        loop {
+        let (mut advanced, mut fewest, mut answer) = (Instant::now(), u64::MAX, Err(String::new()));
+        let check = async || {
             let asked = Instant::now();
-            let answer = self.arrived(&ranges).await;
-            let (says, is_recovering) = match &answer {
+            answer = self.arrived(&ranges).await;
+            let (unmet, is_recovering) = match &answer {
                 Ok(arrivals) => {
                     let missing = missing(sent, arrivals);
                     let left = missing.values().copied().fold(0, u64::saturating_add);
-                    if left == 0 {
-                        return answer;
-                    }
                     if left < fewest {
                         (advanced, fewest) = (asked, left);
                     }
                     let is_behind = |one: &SentHeartbeats| arrivals.newest(&one.range.series) < one.range.last;
                     let lacks_last = |host: &HostName| sent.get(host).and_then(|all| all.last()).is_some_and(is_behind);
                     let is_recovering = missing.keys().any(|host| recovering.contains(*host) && lacks_last(host));
-                    (format!("{left} missing from {}", named(missing.into_keys())), is_recovering)
+                    (Unmet::not_yet(format!("{left} missing from {}", named(missing.into_keys()))), is_recovering)
                 }
-                Err(why) => (why.clone(), !recovering.is_empty()),
+                Err(why) => (Unmet::unanswered(why), !recovering.is_empty()),
             };
-            let limit = began + wait.within;
-            let deadline = if is_recovering { limit } else { limit.min(advanced + self.flow.late) };
-            if asked >= deadline || self.run.cancel.is_requested() {
-                return answer;
-            }
-            self.run.tell_waiting(&wait, says, began.elapsed()).await;
-            tokio::select! {
-                () = sleep_until(wait.next_check(asked, ASK_EVERY).min(deadline)) => {}
-                () = self.run.cancel.requested() => {}
-            }
-        }
+            if fewest == 0 || (!is_recovering && asked >= advanced + self.flow.late) { Ok(()) } else { Err(unmet) }
+        };
+        // However the wait ends, the report has the last answer.
+        _ = self.run.wait_for(&wait, check).await;
+        answer
     }
 
     /// One request serves the hosts whose clocks agree to the second.

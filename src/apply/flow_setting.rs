@@ -4,10 +4,11 @@ use super::failure_report::NOTHING_ELSE;
 use super::flow_watch::FlowWatch;
 use super::roll::Halt;
 use super::run::Run;
+use super::settings::SettingAccess;
 use super::step_error::{Cause, StepError};
 use super::subject::EventSubject;
 use crate::model::{InstanceId, Name, ServiceName};
-use crate::plan::{ActionKind, Step, StepKind};
+use crate::plan::{ActionKind, HeartbeatGate, Step, StepKind};
 use serde_json::Value;
 
 /// A write of a setting that takes back another one.
@@ -31,16 +32,14 @@ impl Run<'_> {
     /// If the step is the canary of a setting, reads what would put the setting back.
     pub(super) async fn setting_canary<'s>(&'s self, step: &'s Step) -> Result<Option<SettingCanary<'s>>, StepError> {
         let StepKind::Repair { service, instance, setting, value } = &step.kind else { return Ok(None) };
-        let watch = self.flow_watch().filter(|watch| watch.is_canary_of_setting(step, service, setting));
-        let Some(watch) = watch else { return Ok(None) };
-        self.state().flow.settings.insert((service.clone(), setting.clone()));
+        let Some((watch, gate)) = self.flow_watch().zip(self.plan.heartbeat_gate(step)) else { return Ok(None) };
         if self.state().flow.working.is_empty() {
             return Ok(None);
         }
         let canary = SettingCanary { watch, step, service, instance: instance.as_ref(), setting, reversal: None };
         let reversal = if step.no_return { None } else { canary.read_reversal(value).await? };
         // Such as a new password, which the carriers get later in this run. To halt between the two would keep the flow broken.
-        if reversal.is_none() && canary.watch.has_pending_carriers() {
+        if reversal.is_none() && gate == HeartbeatGate::CanaryIfReversible {
             self.state().flow.may_await_carriers = true;
             return Ok(None);
         }
@@ -58,7 +57,9 @@ impl SettingCanary<'_> {
         let undo = module.settings.get(self.setting).and_then(|setting| setting.undo.as_ref());
         let live = module.live.iter().find(|live| live.setting == *self.setting);
         let Some(setting) = undo.or(live.map(|live| &live.setting)) else { return Ok(None) };
-        let mut value = run.get_setting(&self.step.id, self.service, self.instance, setting).await?;
+        let mut value = SettingAccess { instance: self.instance, ..run.setting(&self.step.id, self.service, setting) }
+            .read()
+            .await?;
         if undo.is_some() && value.as_array().is_some_and(Vec::is_empty) {
             return Ok(None);
         }
@@ -74,7 +75,7 @@ impl SettingCanary<'_> {
     pub(super) async fn soak(&self) -> Result<(), Halt> {
         let (run, step) = (self.watch.run, self.step);
         let subject = EventSubject::Service(self.service.clone());
-        let gate = self.watch.gate_of_canary(subject.clone());
+        let gate = self.watch.gate_of_canary(subject.clone(), None);
         let soaked = async {
             let passed = self.watch.pass(&step.id, &gate);
             run.recorded(&run.journal_host(step)?, &step.id, &subject, ActionKind::AwaitHeartbeats, passed).await
@@ -98,7 +99,8 @@ impl SettingCanary<'_> {
             return "can't be put back: declare what it was, and run esapply again".to_owned();
         };
         let written = async {
-            let write = run.set_setting(&step.id, self.service, self.instance, setting, value);
+            let write =
+                SettingAccess { instance: self.instance, ..run.setting(&step.id, self.service, setting) }.write(value);
             run.recorded(&run.journal_host(step)?, &step.id, subject, ActionKind::PutBack, write).await
         };
         match written.await {

@@ -1,7 +1,8 @@
 //! The heartbeats that were written during a run, and the hosts whose heartbeats its gates wait for.
 
+use super::step_error::StepError;
 use crate::inventory::{HeartbeatRange, WrittenHeartbeat};
-use crate::model::{HostName, Name, ServiceName};
+use crate::model::{HostName, ServiceName};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// What a run has found out about the flow.
@@ -15,8 +16,8 @@ pub(crate) struct FlowState {
     pub(super) before: Option<FlowBeforeChanges>,
     /// The hosts whose heartbeats arrived at the last check, each with the last one that is known to have arrived.
     pub(super) working: BTreeMap<HostName, WrittenHeartbeat>,
-    /// The hosts whose heartbeats have arrived at any check, and that still write some.
-    pub(super) have_worked: BTreeSet<HostName>,
+    /// The hosts whose heartbeats must arrive at the end: they have arrived at any check, or may have.
+    pub(super) expected: BTreeSet<HostName>,
     /// At the last check only a part of the heartbeats arrived. So no single one can be expected.
     pub(super) is_partial: bool,
     /// A change since the last check may have stopped the heartbeats until their carriers change, too.
@@ -25,8 +26,10 @@ pub(crate) struct FlowState {
     pub(super) changed: BTreeSet<ServiceName>,
     /// Whether a setting was put back because heartbeats had stopped.
     pub(super) has_put_back: bool,
-    /// The settings that were written, by service. Only the first write is a canary.
-    pub(super) settings: BTreeSet<(ServiceName, Name)>,
+    /// Whether a host has written a burst.
+    pub(super) has_burst: bool,
+    /// Why the last check could not tell for any host whether its heartbeats arrive.
+    pub(super) doubt: Option<StepError>,
 }
 
 /// What was wrong with the flow before the first change.
@@ -71,14 +74,14 @@ impl FlowState {
 
     /// Notes that the heartbeats of a host have arrived, up to this one.
     pub(super) fn confirm(&mut self, host: &HostName, last: WrittenHeartbeat) {
-        self.have_worked.insert(host.clone());
+        self.expected.insert(host.clone());
         self.working.insert(host.clone(), last);
     }
 
     /// Notes that a host writes no heartbeats. Returns whether gates have waited for them.
     pub(super) fn forget(&mut self, host: &HostName) -> bool {
         self.working.remove(host);
-        self.have_worked.remove(host)
+        self.expected.remove(host)
     }
 
     /// The first number of a host's present series that is not known to have arrived.

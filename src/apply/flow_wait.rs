@@ -1,23 +1,13 @@
 //! Waits until heartbeats have arrived. It compares numbers, so no clock matters. A backlog that shrinks is progress.
 
 use super::collect_report::seconds;
-use super::flow_watch::{FlowWatch, LastHeartbeats, named};
-use super::gate::Wait;
-use super::progress_watch::ProgressWatch;
+use super::flow_watch::{FlowWatch, named};
 use super::step_error::{Cause, StepError};
-use super::subject::EventSubject;
-use crate::host::WorkLeft;
+use super::wait::{Unmet, Wait};
 use crate::inventory::{HeartbeatArrivals, HeartbeatRange, WrittenHeartbeat};
 use crate::model::HostName;
+use futures::future::join_all;
 use std::collections::BTreeMap;
-use std::time::Duration;
-use tokio::time::{Instant, sleep_until};
-
-/// How often the store is asked.
-pub(super) const ASK_EVERY: Duration = Duration::from_secs(1);
-
-/// What a wait says that it waits until.
-pub(super) const ARRIVE: &str = "heartbeats arrive";
 
 /// How many hosts write a burst. One would do, but its own lines may take turns with its heartbeats.
 const BURSTS: usize = 2;
@@ -68,98 +58,89 @@ impl HeartbeatDemand {
     }
 }
 
-/// How a wait has ended.
-pub(super) struct WaitEnd {
-    /// The last answer of the store.
-    pub(super) arrivals: HeartbeatArrivals,
-    /// Why the demand is not met; `None` if it is.
-    pub(super) unmet: Option<String>,
-}
-
 impl FlowWatch<'_> {
-    /// Lets the first hosts of a demand write a burst, and adds it to the demand.
-    pub(super) async fn add_bursts(&self, demand: &mut HeartbeatDemand) {
-        let hosts: Vec<HostName> = demand.by_host.keys().take(BURSTS).cloned().collect();
-        let after: LastHeartbeats = self.read_after_burst(&hosts).await;
-        for host in &hosts {
-            match demand.by_host.get_mut(host).zip(after.get(host)) {
-                Some((awaited, last)) if last.series == awaited.last.series => {
+    /// Lets the first hosts of a demand write a burst, and adds it to the demand. An error if none can, although one could
+    /// earlier in the run.
+    pub(super) async fn add_bursts(&self, wait: &Wait<'_>, demand: &mut HeartbeatDemand) -> Result<(), StepError> {
+        let bursts = join_all(demand.by_host.keys().take(BURSTS).map(|host| self.burst(host)));
+        let bursts = self.run.unless_interrupted(wait, bursts).await?;
+        let has_burst = bursts.iter().any(Result::is_ok);
+        self.run.state().flow.has_burst |= has_burst;
+        for ((host, awaited), burst) in demand.by_host.iter_mut().zip(bursts) {
+            match burst {
+                Ok(last) if last.series == awaited.last.series => {
                     awaited.last.number = awaited.last.number.max(last.number);
+                }
+                Err(why) if !has_burst && self.run.state().flow.has_burst => {
+                    return Err(StepError::new(Cause::Gate, format!("{host} has written no burst: {why}")));
                 }
                 _ => self.warn(format!("{host} has written no burst, so a limit of size may go unnoticed")).await,
             }
         }
+        Ok(())
     }
 
-    /// The last heartbeat of those hosts that still write some. Gates stop waiting for the others: only a change of the
-    /// writer itself is to blame for a host that writes nothing.
-    pub(super) async fn read_writing(&self, hosts: &[HostName], changed: &EventSubject) -> LastHeartbeats {
-        let is_changed = |host: &HostName| {
-            self.flow.senders.get(host).is_some_and(|one| *changed == EventSubject::Instance(one.writer.id.clone()))
-        };
-        let mut last = self.read_last(hosts).await;
-        last.retain(|host, last| is_changed(host) || !self.flow.is_late(last.age_of(last.time)));
-        let mut silent: Vec<&HostName> = hosts.iter().filter(|host| !last.contains_key(*host)).collect();
-        silent.retain(|host| self.run.state().flow.forget(host));
-        if !silent.is_empty() {
-            self.warn(format!("no new heartbeat can be read on {}; no gate waits for it", named(silent))).await;
+    /// Fails unless a demand is met, apart from hosts that are lost during the wait. Notes the hosts that work.
+    pub(super) async fn insist_on(&self, wait: &Wait<'_>, demand: HeartbeatDemand) -> Result<(), StepError> {
+        let mut arrivals = HeartbeatArrivals::default();
+        let result = self.await_demand(wait, &demand, &mut arrivals).await;
+        let lacking: Vec<HostName> = demand.left(&arrivals).into_keys().cloned().collect();
+        for (host, awaited) in demand.by_host.into_iter().filter(|(_, awaited)| awaited.left(&arrivals) == 0) {
+            self.run.state().flow.confirm(&host, awaited.last);
         }
-        last
+        let has_expired = result.as_ref().is_err_and(|trouble| trouble.expiry.is_some());
+        if has_expired && self.read_writing(wait, &lacking).await.is_ok_and(|writing| writing.is_empty()) {
+            // Without a host that works, nothing has shown that lines arrive.
+            return if self.run.state().flow.working.is_empty() { result } else { Ok(()) };
+        }
+        result
     }
 
-    /// Fails unless a demand is met, apart from hosts that are lost during the wait. `when` follows "lines do not arrive".
-    pub(super) async fn insist_on(
+    /// Waits until a demand is met. `arrivals` gets the last answer of the store, however the wait ends.
+    pub(super) async fn await_demand(
         &self,
         wait: &Wait<'_>,
         demand: &HeartbeatDemand,
-        when: &str,
-    ) -> Result<HeartbeatArrivals, StepError> {
-        let WaitEnd { arrivals, unmet } = self.await_demand(wait, demand).await?;
-        let Some(why) = unmet else { return Ok(arrivals) };
-        let lacking: Vec<HostName> = demand.left(&arrivals).into_keys().cloned().collect();
-        if self.read_writing(&lacking, &wait.subject).await.is_empty() {
-            return Ok(arrivals);
-        }
-        let help = format!("if that is intended: --waive {}=REASON", self.flow.service.module.heartbeats_waiver());
-        Err(StepError::new(Cause::Gate, format!("lines do not arrive {when}: {why} ({help})")))
+        arrivals: &mut HeartbeatArrivals,
+    ) -> Result<(), StepError> {
+        let ranges: Vec<HeartbeatRange> = demand.by_host.values().map(AwaitedHeartbeats::range).collect();
+        let check = async || {
+            *arrivals = self.arrived(&ranges).await.map_err(|why| unread_store(&why))?;
+            let left = demand.left(arrivals);
+            let says = match left.values().copied().fold(0, u64::saturating_add) {
+                0 => return Ok(()),
+                1 => format!("1 heartbeat is missing from {}", named(left.keys().copied())),
+                total => format!("{total} heartbeats are missing from {}", named(left.keys().copied())),
+            };
+            Err(Unmet::with_work(says, "heartbeat", left.iter().map(|(host, left)| (host.to_string(), *left))))
+        };
+        self.run.wait_for(wait, check).await
     }
 
-    /// Waits until a demand is met, or the limit passes without progress. An error only if the run ends.
-    pub(super) async fn await_demand(&self, wait: &Wait<'_>, demand: &HeartbeatDemand) -> Result<WaitEnd, StepError> {
-        let wait = &Wait { ends_when_halting: true, ..wait.clone() };
-        let ranges: Vec<HeartbeatRange> = demand.by_host.values().map(AwaitedHeartbeats::range).collect();
-        let began = Instant::now();
-        let mut watch = ProgressWatch::new(began, wait.within);
-        let mut arrivals = HeartbeatArrivals::default();
-        loop {
-            let asked = Instant::now();
-            let answer = self.run.unless_interrupted(wait, self.arrived(&ranges)).await?;
-            let failure = answer.map(|answer| arrivals = answer).err();
-            let left = demand.left(&arrivals);
-            if left.is_empty() {
-                return Ok(WaitEnd { arrivals, unmet: None });
-            }
-            let says = match failure {
-                Some(why) => format!("the arrival of heartbeats can't be read: {why}"),
-                None => match left.values().copied().fold(0, u64::saturating_add) {
-                    1 => format!("1 heartbeat is missing from {}", named(left.keys().copied())),
-                    total => format!("{total} heartbeats are missing from {}", named(left.keys().copied())),
-                },
-            };
-            let mut work = WorkLeft::default();
-            work.add("heartbeat", left.iter().map(|(host, left)| (host.to_string(), *left)));
-            watch.see(work, asked, Instant::now());
-            if asked >= watch.deadline() {
-                let unmet = format!("{says}, and no progress for {}", seconds(wait.within));
-                return Ok(WaitEnd { arrivals, unmet: Some(unmet) });
-            }
-            self.run.locks_held().await?;
-            if self.run.is_halting() {
-                return Err(StepError::new(Cause::Halted, "the run ends"));
-            }
-            self.run.tell_progress(wait, says, began.elapsed(), watch.report(Instant::now())).await;
-            let next_check = wait.next_check(asked, ASK_EVERY).min(watch.deadline());
-            self.run.unless_interrupted(wait, sleep_until(next_check)).await?;
+    /// Words the failure of a gate. `when` follows "lines do not arrive".
+    pub(super) fn explained(&self, trouble: StepError, wait: &Wait<'_>, when: &str) -> StepError {
+        if trouble.cause != Cause::Gate {
+            return trouble;
+        }
+        let (finding, help) = if trouble.expiry.is_some() && !trouble.is_unanswered() {
+            ("lines do not arrive", "if that is intended")
+        } else {
+            ("it is unknown whether lines arrive", "to go on without that")
+        };
+        let mut trouble = trouble.expired_as(|says| format!("{says}, and no progress for {}", seconds(wait.within)));
+        // The heartbeats that get past a fault look like progress, and do not show that the others are only slow.
+        if let Some(expiry) = &mut trouble.expiry {
+            expiry.has_advanced = false;
+        }
+        let waiver = self.flow.service.module.heartbeats_waiver();
+        StepError {
+            why: format!("{finding} {when}: {} ({help}: --waive {waiver}=REASON)", trouble.why),
+            answer: None,
+            ..trouble
         }
     }
+}
+
+pub(super) fn unread_store(why: &str) -> Unmet {
+    Unmet::unanswered(format!("the arrival of heartbeats can't be read: {why}"))
 }

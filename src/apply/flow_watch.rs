@@ -1,22 +1,19 @@
-//! What a run knows of the flow of its platform, and how it reads the last heartbeat of hosts.
+//! What a run knows of the flow of its platform.
 
-use super::events::EventKind;
 use super::run::Run;
 use super::subject::EventSubject;
+use super::wait::{LONG_PAUSES, Wait};
 use crate::desired::{HeartbeatFlow, Instance};
-use crate::host::{Heartbeats, NO_HEARTBEATS, Services, WRITERS_AT_ONCE};
-use crate::inventory::{HeartbeatArrivals, HeartbeatRange, HoldKind, InstanceObservation, WrittenHeartbeat};
-use crate::model::{HostName, InstanceId};
-use crate::plan::{Action, Roll, Wave};
-use futures::stream::{self, StreamExt as _};
-use std::collections::{BTreeMap, BTreeSet};
+use crate::host::{Heartbeats, NO_HEARTBEATS, Services};
+use crate::inventory::{HeartbeatArrivals, HeartbeatRange, HoldKind};
+use crate::model::HostName;
+use crate::plan::{Action, StepId, Wave};
+use futures::stream::StreamExt as _;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// How many hosts a message names.
 const NAMED: usize = 5;
-
-/// The last heartbeat of some hosts.
-pub(super) type LastHeartbeats = BTreeMap<HostName, WrittenHeartbeat>;
 
 /// The flow during a run.
 pub(super) struct FlowWatch<'r> {
@@ -61,7 +58,7 @@ impl FlowWatch<'_> {
             }
         }
         let is_stopped = |instance: &Instance| {
-            let hold = self.observed(&instance.id).and_then(|seen| seen.held.as_ref());
+            let hold = self.run.inventory.instance(&instance.id).and_then(|seen| seen.held.as_ref());
             let is_held = hold.is_some_and(|hold| hold.what == HoldKind::Stopped);
             stops.contains(&instance.id) || (is_held && !starts.contains(&instance.id))
         };
@@ -70,52 +67,20 @@ impl FlowWatch<'_> {
         stopped.map(|sender| sender.writer.id.host.clone()).collect()
     }
 
-    /// Whether a later step changes an instance that carries heartbeats.
-    pub(super) fn has_pending_carriers(&self) -> bool {
-        let is_pending = |roll: &Roll| {
-            let carries = self.run.platform.declared.get(&roll.instance).and_then(Instance::carries).is_some();
-            carries && roll.switches() && !self.run.state().switched.contains_key(&roll.instance)
-        };
-        self.run.plan.steps.iter().flat_map(|step| step.kind.rolls()).any(is_pending)
+    pub(super) fn subject(&self) -> EventSubject {
+        EventSubject::Service(self.flow.service.name.clone())
     }
 
-    /// An instance as the plan has found it.
-    pub(super) fn observed(&self, id: &InstanceId) -> Option<&InstanceObservation> {
-        self.run.observed(&id.host)?.instances.get(id.role.as_str())
-    }
-
-    /// Reads the last heartbeat of these hosts, and counts it for the report. Hosts that can't be read are left out.
-    pub(super) async fn read_last(&self, hosts: &[HostName]) -> LastHeartbeats {
-        self.read_each(hosts, false).await
-    }
-
-    /// The same, after a burst on each of them.
-    pub(super) async fn read_after_burst(&self, hosts: &[HostName]) -> LastHeartbeats {
-        self.read_each(hosts, true).await
-    }
-
-    async fn read_each(&self, hosts: &[HostName], after_burst: bool) -> LastHeartbeats {
-        let requests: Vec<_> = hosts.iter().map(|host| self.read_host(host, after_burst)).collect();
-        let answers: Vec<_> = stream::iter(requests).buffered(WRITERS_AT_ONCE).collect().await;
-        hosts.iter().zip(answers).filter_map(|(host, last)| Some((host.clone(), last?))).collect()
-    }
-
-    async fn read_host(&self, host: &HostName, after_burst: bool) -> Option<WrittenHeartbeat> {
-        let sender = self.flow.senders.get(host)?;
-        let writer = &sender.writer.id;
-        let observed = self.observed(writer);
-        if observed.is_none_or(|seen| seen.current.is_none()) && !self.run.state().started.contains(writer) {
-            return None;
-        }
-        let heartbeats = self.heartbeats().ok()?;
-        let last = if after_burst { heartbeats.burst(sender).await } else { heartbeats.written(writer).await };
-        let last = last.inspect_err(|why| tracing::debug!(%host, "its last heartbeat can't be read: {why}")).ok()?;
-        self.run.state().flow.count(host, &last, observed.is_none_or(|seen| !seen.has_data));
-        Some(last)
+    /// A wait for heartbeats with the limit of the flow.
+    pub(super) fn wait<'w>(&self, step: &'w StepId, subject: EventSubject) -> Wait<'w> {
+        let module = &self.flow.service.module;
+        let raised_by =
+            module.heartbeats.as_ref().map(|own| format!("`{}` in the role {}", own.within, module.name.value));
+        Wait { pauses: LONG_PAUSES, raised_by, ..Wait::new(step, subject, "heartbeats arrive", self.flow.within) }
     }
 
     pub(super) async fn warn(&self, text: String) {
-        self.run.tell(EventKind::Warned { subject: EventSubject::Service(self.flow.service.name.clone()), text }).await;
+        self.run.warn(self.subject(), text).await;
     }
 }
 

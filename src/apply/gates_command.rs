@@ -212,7 +212,7 @@ async fn look(services: &dyn Services, source: &AnswerSource, deadline: Instant)
             AnswerSource::Leader(members) => leader(services, members).await,
         }
     };
-    let late = |_| Verdict::no(format!("no answer within {} s", (deadline - began).as_secs()));
+    let late = |_| Verdict::unanswered(format!("no answer within {} s", (deadline - began).as_secs()));
     timeout_at(deadline, work).await.unwrap_or_else(late)
 }
 

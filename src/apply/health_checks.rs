@@ -30,20 +30,18 @@ impl Run<'_> {
         if *takes_sample {
             share.verdict(|waiting| self.ask_healthy(question, waiting)).await
         } else {
-            let services = self.connections.services();
-            share.verdict(|_| services.ask(question)).await
+            share.verdict(|_| self.ask(question)).await
         }
     }
 
     /// Answers a question about the gate `healthy` once. Of a large service it asks a sample for their own health: the
     /// `required` instances, those that are being stopped, and those whose answers are due.
     pub(crate) async fn ask_healthy(&self, question: &Question, mut required: BTreeSet<InstanceId>) -> Verdict {
-        let services = self.connections.services();
         let Question::Service { service, gate: GateKind::Healthy, members, unhealthy } = question else {
-            return services.ask(question).await;
+            return self.ask(question).await;
         };
         if !self.relies_on_recent_answers(service) || !self.asks_each_instance(service) {
-            return services.ask(question).await;
+            return self.ask(question).await;
         }
         required.extend(self.state().stopping.iter().cloned());
         let counted = members.iter().filter(|id| !unhealthy.contains(id));
@@ -56,7 +54,7 @@ impl Run<'_> {
             asked,
             unhealthy: unhealthy.clone(),
         };
-        let verdict = services.ask(&question).await;
+        let verdict = self.ask(&question).await;
         if verdict.holds() {
             self.recent_answers.keep(sample, |_| true);
         }

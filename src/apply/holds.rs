@@ -1,11 +1,11 @@
 //! Holds: the record that an instance is kept stopped or rolled back, and the wait for the instances that remain.
 
 use super::failure_report::{FailureReport, NOTHING_ELSE};
-use super::gate::Wait;
 use super::mutation::Mutation;
 use super::roll::InstanceRoll;
 use super::step_error::StepError;
 use super::subject::EventSubject;
+use super::wait::{EarlyEnd, Unmet, Wait};
 use crate::host::Op;
 use crate::inventory::{Hold, HoldKind, Verdict};
 use crate::model::Digest;
@@ -71,18 +71,15 @@ impl InstanceRoll<'_> {
         }
         let subject = EventSubject::Service(self.roll.service.clone());
         let wait = Wait::new(&self.step.id, subject, "serving with the remaining instances", within);
-        self.run.wait_for(&Wait { ends_when_interrupted: true, ..wait }, || self.others_serve()).await
+        self.run.wait_for(&Wait { ends: EarlyEnd::AtInterrupt, ..wait }, async || self.others_serve().await).await
     }
 
-    async fn others_serve(&self) -> Verdict {
-        let services = self.run.connections.services();
+    async fn others_serve(&self) -> Result<(), Unmet> {
         for other in self.roll.members.iter().filter(|other| **other != self.roll.instance) {
-            let verdict = services.ask(&self.run.serves_running_version(other)).await;
-            if !verdict.holds() {
-                return Verdict { says: format!("{other}: {}", verdict.says), ..verdict };
-            }
+            let verdict = self.run.ask(&self.run.serves_running_version(other)).await;
+            self.run.require(Verdict { says: format!("{other}: {}", verdict.says), ..verdict })?;
         }
-        Verdict::yes("all other instances serve")
+        Ok(())
     }
 
     /// Changes the report of a failure that came after the hold of a stop was written: the instance is held by then.
@@ -116,6 +113,6 @@ impl InstanceRoll<'_> {
     /// The hold that the instance had when the plan was made.
     pub(super) fn existing_hold(&self) -> Option<Hold> {
         let id = &self.instance.id;
-        self.run.observed(&id.host)?.instances.get(id.role.as_str())?.held.clone()
+        self.run.inventory.instance(id)?.held.clone()
     }
 }

@@ -1,9 +1,7 @@
 //! The hooks of a module around a restart. Before a setting is changed, its value is written to a record on the host
 //! and synced, so that the next run can put it back after a crash.
 
-use super::collect_report::seconds;
 use super::events::EventKind;
-use super::gate::Wait;
 use super::mutation::Mutation;
 use super::run::{Run, Undo};
 use super::step_error::{Cause, StepError};
@@ -18,9 +16,6 @@ use serde_json::Value;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
-
-/// How long a setting may take to be read or written: a service may have to elect a new leader first.
-const SETTING_WITHIN: Duration = Duration::from_mins(1);
 
 /// The pause between two tries of a request.
 const PAUSE: Duration = Duration::from_millis(500);
@@ -89,7 +84,7 @@ impl Run<'_> {
         let key = (instance.service.clone(), setting.clone());
         let is_changed = self.state().undo.get_mut(&key).map(|undo| undo.users.insert(instance.id.clone())).is_some();
         if !is_changed {
-            let value = self.read_setting(step, &key.0, setting).await?;
+            let value = self.setting(step, &key.0, setting).read().await?;
             if value == *to {
                 return Ok(());
             }
@@ -106,7 +101,7 @@ impl Run<'_> {
             let undo = Undo { host: instance.id.host.clone(), name, value, users: [instance.id.clone()].into() };
             self.state().undo.insert(key.clone(), undo);
         }
-        self.write_setting(step, &key.0, setting, to).await
+        self.setting(step, &key.0, setting).write(to).await
     }
 
     /// Puts a setting back, unless the roll of another instance still needs the change.
@@ -138,7 +133,7 @@ impl Run<'_> {
         setting: &Name,
         undo: &Undo,
     ) -> Result<(), StepError> {
-        self.write_setting(step, service, setting, &undo.value).await?;
+        self.setting(step, service, setting).write(&undo.value).await?;
         let host = self.desired_host(&undo.host)?;
         self.operate(&Op::RemoveUndo { host, name: undo.name.clone() }).await?;
         self.state().undo.remove(&(service.clone(), setting.clone()));
@@ -181,7 +176,7 @@ impl Run<'_> {
                     "setting {setting} of {service} could not be put back: {}; the next esapply tries again",
                     trouble.why
                 );
-                self.tell(EventKind::Warned { subject: EventSubject::Instance(instance.clone()), text }).await;
+                self.warn(EventSubject::Instance(instance.clone()), text).await;
             }
         }
     }
@@ -202,95 +197,6 @@ impl Run<'_> {
         Ok(())
     }
 
-    pub(crate) async fn read_setting(
-        &self,
-        step: &StepId,
-        service: &ServiceName,
-        setting: &Name,
-    ) -> Result<Value, StepError> {
-        let mut read = None;
-        self.retry_setting(step, service, &format!("setting {setting}"), "read", async || {
-            read = Some(self.connections.services().read_setting(service, setting).await?);
-            Ok(())
-        })
-        .await?;
-        read.ok_or_else(|| StepError::new(Cause::Setting, format!("setting {setting} of {service} could not be read")))
-    }
-
-    /// Reads a setting of a service, or of one instance of it.
-    pub(crate) async fn get_setting(
-        &self,
-        step: &StepId,
-        service: &ServiceName,
-        instance: Option<&InstanceId>,
-        setting: &Name,
-    ) -> Result<Value, StepError> {
-        let Some(instance) = instance else { return self.read_setting(step, service, setting).await };
-        let mut read = Value::Null;
-        self.retry_setting(step, service, &format!("setting {setting} of {instance}"), "read", async || {
-            read = self.connections.services().read_own_setting(instance, setting).await?;
-            Ok(())
-        })
-        .await?;
-        Ok(read)
-    }
-
-    /// Writes a setting of a service.
-    pub(crate) async fn write_setting(
-        &self,
-        step: &StepId,
-        service: &ServiceName,
-        setting: &Name,
-        value: &Value,
-    ) -> Result<(), StepError> {
-        self.retry_setting(step, service, &format!("setting {setting}"), "written", async || {
-            self.connections.services().write_setting(service, setting, value).await
-        })
-        .await
-    }
-
-    /// Writes a setting of a service, or of one instance of it.
-    pub(crate) async fn set_setting(
-        &self,
-        step: &StepId,
-        service: &ServiceName,
-        instance: Option<&InstanceId>,
-        setting: &Name,
-        value: &Value,
-    ) -> Result<(), StepError> {
-        let Some(instance) = instance else { return self.write_setting(step, service, setting, value).await };
-        self.retry_setting(step, service, &format!("setting {setting} of {instance}"), "written", async || {
-            self.connections.services().write_own_setting(instance, setting, value).await
-        })
-        .await
-    }
-
-    /// Repeats an access to a setting until it succeeds, or the limit passes. `done` is "read" or "written".
-    async fn retry_setting(
-        &self,
-        step: &StepId,
-        service: &ServiceName,
-        setting: &str,
-        done: &str,
-        mut access: impl AsyncFnMut() -> Result<(), String>,
-    ) -> Result<(), StepError> {
-        let condition = format!("{setting} is {done}");
-        let wait = Wait::new(step, EventSubject::Service(service.clone()), &condition, SETTING_WITHIN);
-        let mut waited = Duration::ZERO;
-        loop {
-            let Err(says) = access().await else { return Ok(()) };
-            self.locks_held().await?;
-            if waited >= wait.within {
-                let limit = seconds(wait.within);
-                let why = format!("{service}: {setting} could not be {done} within {limit}: {says}");
-                return Err(StepError::new(Cause::Setting, why).answered(says));
-            }
-            self.tell_waiting(&wait, says, waited).await;
-            tokio::time::sleep(PAUSE).await;
-            waited += PAUSE;
-        }
-    }
-
     /// Sends one request.
     async fn call(
         &self,
@@ -308,7 +214,7 @@ impl Run<'_> {
             if attempt >= tries {
                 if best_effort {
                     let text = format!("a best-effort request of `{list}` failed, which is allowed: {why}");
-                    self.tell(EventKind::Warned { subject: EventSubject::Instance(instance.id.clone()), text }).await;
+                    self.warn(EventSubject::Instance(instance.id.clone()), text).await;
                     return Ok(());
                 }
                 let why = format!("a request of `{list}` for {} failed: {why}", instance.id);

@@ -1,6 +1,7 @@
 //! The journal: one file per run on every host that the run changes, with a synced line before and after each action.
 //! It is written for people and for estimates: a plan follows from the state of the hosts.
 
+use super::events::EventKind;
 use super::mutation::Mutation;
 use super::outcome::{ApplyOutcome, RunEnd};
 use super::run::Run;
@@ -33,7 +34,7 @@ impl Run<'_> {
         if !is_late {
             self.write(host, &begin).await?;
         }
-        self.action_began(step, subject, action).await;
+        self.tell(EventKind::ActionBegan { step: step.clone(), subject: subject.clone(), action }).await;
         let started = tokio::time::Instant::now();
         let result = work.await;
         if is_late {
@@ -52,7 +53,7 @@ impl Run<'_> {
         // The failure of the action counts more than that of its record.
         let value = result?;
         written?;
-        self.action_ended(step, subject, action, took).await;
+        self.tell(EventKind::ActionEnded { step: step.clone(), subject: subject.clone(), action, took }).await;
         Ok(value)
     }
 

@@ -11,14 +11,12 @@ use crate::inventory::{MaintenanceRecord, MaintenanceStage};
 use crate::model::HostName;
 use crate::plan::{ActionKind, MaintenancePlan, MaintenanceWork, StepId};
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 /// One run of `esapply maintain`.
 pub(super) struct MaintenanceRun<'a> {
     pub(super) run: &'a Run<'a>,
     pub(super) plan: &'a MaintenancePlan,
-    done_steps: AtomicUsize,
 }
 
 /// A host that the maintenance has not finished.
@@ -32,16 +30,8 @@ pub(super) struct MaintainedHost<'a> {
 }
 
 impl<'a> MaintenanceRun<'a> {
-    pub(super) const fn new(run: &'a Run<'a>, plan: &'a MaintenancePlan) -> Self {
-        Self { run, plan, done_steps: AtomicUsize::new(0) }
-    }
-
-    pub(super) fn done_steps(&self) -> usize {
-        self.done_steps.load(Ordering::Relaxed)
-    }
-
     pub(super) fn count_done(&self, steps: usize) {
-        self.done_steps.fetch_add(steps, Ordering::Relaxed);
+        self.run.state().done_steps += steps;
     }
 
     /// The hosts that are left, by name.

@@ -1,54 +1,20 @@
 //! `esapply maintain`: locks the platform, records the maintenance on its hosts, and gives them their turns.
 
-use super::events::EventKind;
+use super::dispatcher::end_of;
 use super::maintained_host::{MaintainedHost, MaintenanceRun};
 use super::maintenance_choice::next_hosts;
 use super::maintenance_turn::MaintenanceTurn;
-use super::outcome::{ApplyOutcome, RunEnd};
+use super::outcome::ApplyOutcome;
 use super::roll::Halt;
 use super::run::Run;
 use crate::plan::MaintenancePlan;
 use futures::future::join_all;
-use std::collections::BTreeSet;
 
 impl Run<'_> {
-    /// Locks the hosts, maintains them, and records how the run ended. Each host counts as a step.
-    pub(crate) async fn maintain(&self, maintenance: &MaintenancePlan) -> ApplyOutcome {
-        let steps = self.plan.steps.len() + maintenance.hosts.len();
-        let hosts: BTreeSet<_> = self.hosts_of_plan().into_iter().chain(maintenance.hosts.keys().cloned()).collect();
-        let locked = hosts.iter().cloned().chain(self.hosts_of_jobs()).collect();
-        if let Err(end) = self.lock_all(&locked).await {
-            return ApplyOutcome::new(end, 0, steps);
-        }
-        self.tell(EventKind::Began { run: self.options.run.clone(), steps, hosts: hosts.into_iter().collect() }).await;
-        Box::pin(self.begin_heartbeat_count()).await;
-        let maintenance = MaintenanceRun::new(self, maintenance);
-        let ended = tokio::select! {
-            biased;
-            () = self.tell_interruptions() => Err(Halt::Halted),
-            ended = self.extending_silences(Box::pin(maintain_hosts(&maintenance))) => ended,
-        };
-        let end = match ended {
-            Ok(()) => RunEnd::Done,
-            Err(Halt::Failed(bundle)) => RunEnd::Failed { bundle },
-            Err(Halt::Stale(why)) => RunEnd::Stale { why },
-            Err(Halt::Halted) => RunEnd::Interrupted,
-        };
-        let mut outcome = ApplyOutcome::new(end, maintenance.done_steps(), steps);
-        if !self.cancel.is_forced() {
-            self.end_all_silences(outcome.end == RunEnd::Done).await;
-            outcome.heartbeats = Box::pin(self.report_heartbeats(&outcome.end)).await;
-            self.close_journals(&outcome).await;
-        }
-        outcome
-    }
-
-    /// Returns at the second interruption.
-    async fn tell_interruptions(&self) {
-        self.cancel.requested().await;
-        self.tell(EventKind::Interrupting { forced: false }).await;
-        self.cancel.forced().await;
-        self.tell(EventKind::Interrupting { forced: true }).await;
+    /// Maintains the hosts. Each of them counts as a step.
+    pub(crate) async fn maintain(&self, plan: &MaintenancePlan) -> ApplyOutcome {
+        let work = Box::pin(async { end_of(maintain_hosts(&MaintenanceRun { run: self, plan }).await) });
+        self.execute(self.plan.steps.len() + plan.hosts.len(), plan.hosts.keys().cloned(), work).await
     }
 }
 
@@ -84,6 +50,8 @@ async fn maintain_hosts(maintenance: &MaintenanceRun<'_>) -> Result<(), Halt> {
             return Err(Halt::Halted);
         }
         let hosts = next_hosts(maintenance, &mut left, is_canary).await?;
+        let rolls = hosts.iter().flat_map(|host| &host.rolls);
+        run.state().flow.changed.extend(rolls.map(|roll| roll.instance.service.clone()));
         MaintenanceTurn::new(maintenance, hosts.iter().collect()).take(work, is_canary).await?;
         finished += hosts.len();
     }

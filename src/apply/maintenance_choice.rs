@@ -66,11 +66,10 @@ async fn first_without_leader<'g, 'l, 'a>(
     maintenance: &MaintenanceRun<'_>,
     groups: &[&'g [&'l MaintainedHost<'a>]],
 ) -> (&'g [&'l MaintainedHost<'a>], bool) {
-    let services = maintenance.run.connections.services();
     for group in groups {
         let may_lead = rolls_of(group).into_iter().filter(|roll| !roll.instance.module.rolling.last.is_empty());
         let questions: Vec<Question> = may_lead.map(|roll| Question::GoesLast(roll.instance.id.clone())).collect();
-        let verdicts = join_all(questions.iter().map(|question| services.ask(question))).await;
+        let verdicts = join_all(questions.iter().map(|question| maintenance.run.ask_with_retries(question))).await;
         if !verdicts.iter().any(|verdict| verdict.holds()) {
             return (group, false);
         }
@@ -99,7 +98,7 @@ async fn safe_part<'l, 'a>(
         }
     }
     let is_split = part.len() < hosts.len();
-    Ok((part, is_split.then_some(objection)))
+    Ok((part, is_split.then_some(objection.says)))
 }
 
 fn rolls_of<'l, 'a>(hosts: &[&'l MaintainedHost<'a>]) -> Vec<&'l InstanceRoll<'a>> {

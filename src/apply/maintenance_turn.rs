@@ -8,7 +8,7 @@ use super::maintenance_safety::Scrutiny;
 use super::maintenance_work::{CommandOutput, WorkEnd};
 use super::roll::{Halt, InstanceRoll};
 use super::subject::EventSubject;
-use crate::host::{HookTime, ProcessState};
+use crate::host::HookTime;
 use crate::inventory::{Hold, MaintenanceStage, ProcessObservation};
 use crate::plan::{Action, ActionKind, MaintenanceWork};
 use futures::future::join_all;
@@ -222,9 +222,9 @@ impl<'t, 'a> MaintenanceTurn<'t, 'a> {
         let changed = run.state().undo.clone();
         for ((service, setting), undo) in changed {
             if host.rolls.iter().any(|roll| roll.instance.service == service)
-                && let Err(trouble) = run.write_setting(&host.step, &service, &setting, &undo.value).await
+                && let Err(trouble) = run.setting(&host.step, &service, &setting).write(&undo.value).await
             {
-                run.tell(EventKind::Warned { subject: EventSubject::Service(service), text: trouble.why }).await;
+                run.warn(EventSubject::Service(service), trouble.why).await;
             }
         }
     }
@@ -267,9 +267,9 @@ impl<'t, 'a> MaintenanceTurn<'t, 'a> {
     async fn running_rolls(&self) -> Result<Vec<&'t InstanceRoll<'a>>, Halt> {
         let mut running = Vec::new();
         for roll in self.rolls().into_iter().filter(|roll| !roll.stays_stopped()) {
-            let state = async { Ok(roll.run.host(&roll.instance.id.host)?.process_state(&roll.instance).await?) };
-            let state = self.maintenance.or_halt(&roll.step.id, &roll.subject(), None, None, state.await).await?;
-            running.extend(matches!(state, ProcessState::Running { .. }).then_some(roll));
+            let runs = roll.run.runs(&roll.instance).await;
+            let runs = self.maintenance.or_halt(&roll.step.id, &roll.subject(), None, None, runs).await?;
+            running.extend(runs.then_some(roll));
         }
         Ok(running)
     }
@@ -295,7 +295,7 @@ impl InstanceRoll<'_> {
     /// Whether a lost run has stopped it, and this one has not started it.
     fn stays_stopped(&self) -> bool {
         let id = &self.instance.id;
-        let seen = self.run.observed(&id.host).and_then(|host| host.instances.get(id.role.as_str()));
+        let seen = self.run.inventory.instance(id);
         let was_down = seen.is_some_and(|seen| !matches!(seen.process, ProcessObservation::Running(_)));
         was_down && self.is_held_for_maintenance() && !self.run.state().started.contains(id)
     }

@@ -2,20 +2,18 @@
 
 use super::collect_report::seconds;
 use super::events::EventKind;
-use super::gate::Wait;
 use super::maintained_host::MaintainedHost;
+use super::retry::retried;
 use super::roll::Halt;
 use super::step_error::{Cause, StepError};
-use crate::host::{CommandState, FailureKind, ObservationRequest, Op};
-use crate::inventory::{HostObservation, MaintenanceStage, printable};
+use super::wait::{EVEN_PAUSES, EarlyEnd, Unmet, Wait};
+use crate::host::{CommandState, FailureKind, Op};
+use crate::inventory::{MaintenanceStage, printable};
 use crate::plan::{ActionKind, MaintenanceWork};
 use std::collections::VecDeque;
 use std::sync::{Arc, PoisonError};
 use std::time::Duration;
-use tokio::time::{Instant, sleep};
-
-/// The pause between two looks at a command, or at a host that boots.
-const LOOK_EVERY: Duration = Duration::from_millis(500);
+use tokio::time::Instant;
 
 /// How long a command has to be silent before the wait for it is shown.
 const SILENCE: Duration = Duration::from_secs(5);
@@ -101,31 +99,29 @@ impl MaintainedHost<'_> {
     pub(super) async fn follow_command(&self, output: &mut CommandOutput) -> Result<CommandState, StepError> {
         let run = self.maintenance.run;
         let within = self.maintenance.plan.request.command_within;
-        let wait = Wait::new(&self.step, self.subject(), "done with the command", within);
         let (host, began) = (run.host(self.name())?, Instant::now());
-        loop {
+        let check = async || {
             // An upgrade may restart the network or sshd, so an error is only waited for.
-            let says = match host.command_progress(&self.host.prefix, output.read).await {
-                Ok(progress) => {
-                    output.read = progress.next;
-                    self.show(&progress.printed, progress.left_out, output).await;
-                    if progress.state != CommandState::Runs {
-                        return Ok(progress.state);
-                    }
-                    "it still runs".to_owned()
-                }
-                Err(error) => error.message,
-            };
-            run.locks_held().await?;
-            if began.elapsed() >= within {
-                let why = format!("the command has not ended within {} (--command-timeout): {says}", seconds(within));
-                return Err(StepError::new(Cause::Gate, why));
+            let progress = host.command_progress(&self.host.prefix, output.read).await;
+            let progress = progress.map_err(|error| Unmet::unanswered(error.message))?;
+            output.read = progress.next;
+            self.show(&progress.printed, progress.left_out, output).await;
+            let is_told = output.printed_at.unwrap_or(began).elapsed() >= SILENCE || began.elapsed() >= within;
+            match progress.state {
+                CommandState::Runs => Err(Unmet::not_yet(if is_told { "it still runs" } else { "" })),
+                ended => Ok(ended),
             }
-            if output.printed_at.unwrap_or(began).elapsed() >= SILENCE {
-                run.tell_waiting(&wait, says, began.elapsed()).await;
-            }
-            sleep(LOOK_EVERY).await;
-        }
+        };
+        let why =
+            |says: &str| format!("the command has not ended within {} (--command-timeout): {says}", seconds(within));
+        run.wait_for(&self.wait("done with the command", within), check)
+            .await
+            .map_err(|trouble| trouble.expired_as(why))
+    }
+
+    /// A wait while the instances are down. It does not slow down after a slow answer: that is a host which is still away.
+    fn wait<'w>(&'w self, condition: &'w str, within: Duration) -> Wait<'w> {
+        Wait { pauses: EVEN_PAUSES, ends: EarlyEnd::Never, ..Wait::new(&self.step, self.subject(), condition, within) }
     }
 
     async fn show(&self, printed: &str, left_out: u64, output: &mut CommandOutput) {
@@ -166,28 +162,24 @@ impl MaintainedHost<'_> {
         }
     }
 
-    /// Unlike a gate it does not slow down after a slow answer: that is a host which is still down.
     async fn await_new_boot(&self, boot_id: &str) -> Result<(), StepError> {
         let (run, within) = (self.maintenance.run, self.maintenance.plan.request.boot_within);
-        let (wait, began) = (Wait::new(&self.step, self.subject(), "back from its reboot", within), Instant::now());
-        loop {
-            let Err(StepError { why: says, cause, .. }) = self.lock_new_boot(boot_id).await else { return Ok(()) };
-            run.locks_held().await?;
-            if began.elapsed() >= within {
-                let (host, limit) = (self.name(), seconds(within));
-                if cause == Cause::Host(FailureKind::Unreachable) {
-                    run.state().without_journal.insert(host.clone());
-                }
-                let why = format!("{host} was not back from its reboot within {limit} (--boot-timeout): {says}");
-                return Err(StepError::new(Cause::Gate, why));
-            }
-            run.tell_waiting(&wait, says, began.elapsed()).await;
-            sleep(LOOK_EVERY).await;
-        }
+        let check = async || {
+            self.lock_new_boot(boot_id).await.map_err(|trouble| match trouble.cause {
+                Cause::Host(FailureKind::Unreachable) => Unmet::unanswered(trouble.why),
+                _ => Unmet::not_yet(trouble.why),
+            })
+        };
+        let Err(trouble) = run.wait_for(&self.wait("back from its reboot", within), check).await else { return Ok(()) };
+        let (host, limit) = (self.name(), seconds(within));
+        run.state().without_journal.extend(trouble.is_unanswered().then(|| host.clone()));
+        Err(trouble
+            .expired_as(|says| format!("{host} was not back from its reboot within {limit} (--boot-timeout): {says}")))
     }
 
     async fn lock_new_boot(&self, boot_id: &str) -> Result<(), StepError> {
-        let (run, seen) = (self.maintenance.run, self.observe().await?);
+        let run = self.maintenance.run;
+        let seen = run.observe(self.name(), false).await?;
         if seen.boot_id == boot_id {
             return Err(StepError::new(Cause::Gate, "it has not gone down yet"));
         }
@@ -200,22 +192,13 @@ impl MaintainedHost<'_> {
         Ok(())
     }
 
-    async fn observe(&self) -> Result<HostObservation, StepError> {
-        let run = self.maintenance.run;
-        let wanted = ObservationRequest {
-            host: Arc::clone(&self.host),
-            instances: run.instances_on(self.name()),
-            verify: false,
-        };
-        Ok(run.host(self.name())?.observe(&wanted).await?)
-    }
-
     /// Starts supervisord if it is down. The boot script does not, while all instances are held.
     pub(super) async fn start_supervisor(&self) -> Result<(), Halt> {
         if self.host.supervisor.supervisord().is_none() {
             return Ok(());
         }
-        if self.or_halt(None, self.observe().await).await?.supervisor.pid.is_some() {
+        let seen = retried(async || self.maintenance.run.observe(self.name(), false).await).await;
+        if self.or_halt(None, seen).await?.supervisor.pid.is_some() {
             return Ok(());
         }
         let op = Op::Supervise { host: Arc::clone(&self.host) };

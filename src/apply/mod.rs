@@ -17,15 +17,14 @@ mod faults;
 mod flow_check;
 mod flow_end;
 mod flow_gate;
+mod flow_hosts;
 mod flow_report;
-mod flow_roll;
 mod flow_setting;
 mod flow_state;
 mod flow_wait;
 mod flow_watch;
 mod gate;
 mod gates_command;
-mod half_done;
 mod health_checks;
 mod holds;
 mod hooks;
@@ -42,17 +41,21 @@ mod mutation;
 mod next_instance;
 mod open_silences;
 mod outcome;
+mod processes;
 mod progress_watch;
 mod ready_steps;
 mod recent_answers;
 mod recreate;
 mod removal;
+mod retry;
 mod roll;
+mod roll_gates;
 mod rollback;
 mod run;
 mod sample;
 mod service_health;
 mod serving;
+mod settings;
 mod shared_checks;
 mod shared_readings;
 mod silences;
@@ -60,9 +63,11 @@ mod slow_start;
 mod step;
 mod step_error;
 mod step_hosts;
+mod stop_judge;
+mod stop_limits;
 mod stop_safety;
-mod stop_together;
 mod subject;
+mod wait;
 mod wave;
 mod wave_members;
 
@@ -81,7 +86,7 @@ use crate::desired::Platform;
 use crate::host::{Claim, Connections};
 use crate::inventory::Inventory;
 use crate::pki::Signers;
-use crate::plan::{MaintenancePlan, Plan};
+use crate::plan::{HeartbeatGates, MaintenancePlan, Plan};
 use run::Run;
 use std::sync::Arc;
 use std::time::Duration;
@@ -142,10 +147,17 @@ pub async fn apply(
     events: mpsc::Sender<Event>,
     cancel: Cancel,
 ) -> ApplyOutcome {
-    let run = Run::new(plan, platform, inventory, connections, &options, events, &cancel);
+    // A saved plan of an earlier release lists no waits for heartbeats. Journals keep its own digest.
+    let missing_gates = plan.heartbeats.is_none().then(|| HeartbeatGates::of(plan, platform)).flatten();
+    let completed = missing_gates.map(|gates| Plan { heartbeats: Some(gates), ..plan.clone() });
+    let mut run =
+        Run::new(completed.as_ref().unwrap_or(plan), platform, inventory, connections, &options, events, &cancel);
+    if completed.is_some() {
+        run.digest = plan.digest().into();
+    }
     let outcome = match end_without_steps(plan, platform).or_else(|| run.violations()) {
         Some(end) => ApplyOutcome::new(end, 0, plan.steps.len()),
-        None => run.dispatch().await,
+        None => run.execute(plan.steps.len(), [], Box::pin(run.do_all_steps())).await,
     };
     run.tell(EventKind::Ended { outcome: Box::new(outcome.clone()) }).await;
     outcome

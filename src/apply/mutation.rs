@@ -9,6 +9,10 @@ pub enum Mutation {
     SoakSkipped,
     /// What a gate answers is ignored.
     GateIgnored,
+    /// A question without an answer counts as one that holds.
+    UnknownIsGood,
+    /// A question without an answer counts as one that fails.
+    UnknownIsDead,
     /// Steps do not wait for those that they need.
     EdgeDropped,
     /// A batch is one instance larger than planned.

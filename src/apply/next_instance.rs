@@ -3,13 +3,13 @@
 //! is not known, no instance is stopped. Zones go by name, and the leader's zone goes last.
 
 use super::events::EventKind;
-use super::gate::Wait;
 use super::mutation::Mutation;
 use super::roll::Halt;
 use super::run::Run;
 use super::step_error::{Cause, StepError};
-use super::stop_together::PartLimits;
+use super::stop_limits::PartLimits;
 use super::subject::EventSubject;
+use super::wait::{Unmet, Wait};
 use super::wave::NextWave;
 use crate::host::Question;
 use crate::inventory::Verdict;
@@ -17,7 +17,6 @@ use crate::model::{InstanceId, ServiceName, ZoneName};
 use crate::plan::{ActionKind, PickRule, Roll, Step, StepId, Together};
 use futures::future::join_all;
 use std::collections::BTreeSet;
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 /// How long a service may be without a leader (an election) before the rollout stops.
@@ -167,7 +166,7 @@ impl Run<'_> {
         // To ask every member before every batch would take a time that grows with the square of their number.
         let last_leader = self.state().last_leader.remove(&first.service);
         let leaders = match last_leader {
-            Some(id) if self.connections.services().ask(&Question::GoesLast(id.clone())).await.holds() => [id].into(),
+            Some(id) if self.ask(&Question::GoesLast(id.clone())).await.holds() => [id].into(),
             _ => self.leaders(step, &first.service).await?,
         };
         if let Some(only) = leaders.first().filter(|_| leaders.len() == 1) {
@@ -193,36 +192,23 @@ impl Run<'_> {
         service: &ServiceName,
         members: &[&InstanceId],
     ) -> Result<BTreeSet<InstanceId>, StepError> {
-        let leaders = Mutex::new(BTreeSet::new());
-        let look = || async {
-            let services = self.connections.services();
-            let questions: Vec<_> = members.iter().map(|id| Question::GoesLast((*id).clone())).collect();
-            let verdicts = join_all(questions.iter().map(|question| services.ask(question))).await;
-            let leading: BTreeSet<InstanceId> = members
-                .iter()
-                .zip(&verdicts)
-                .filter(|(_, verdict)| verdict.holds())
-                .map(|(id, _)| (*id).clone())
-                .collect();
-            let holds = !leading.is_empty();
-            let why = verdicts.into_iter().map(|verdict| verdict.says).find(|says| !says.is_empty());
-            *leaders.lock().unwrap_or_else(PoisonError::into_inner) = leading;
-            Verdict::known(
-                holds,
-                if holds { String::new() } else { why.unwrap_or_else(|| "no instance leads".to_owned()) },
-            )
+        let questions: Vec<_> = members.iter().map(|id| Question::GoesLast((*id).clone())).collect();
+        let look = async || {
+            let verdicts = join_all(questions.iter().map(|question| self.ask(question))).await;
+            let leading = members.iter().zip(&verdicts).filter(|(_, verdict)| verdict.holds());
+            let leaders: BTreeSet<InstanceId> = leading.map(|(id, _)| (*id).clone()).collect();
+            if !leaders.is_empty() {
+                return Ok(leaders);
+            }
+            // A member without an answer may be the leader, so it is named first.
+            let why = verdicts.into_iter().filter(|verdict| !verdict.says.is_empty()).min_by_key(Verdict::fails);
+            Err(why.map_or_else(|| Unmet::not_yet("no instance leads"), Unmet::from))
         };
-        let subject = EventSubject::Service(service.clone());
-        let wait = Wait::new(&step.id, subject, "able to name its leader", ELECTION);
-        let known = self.wait_for(&Wait { ends_when_halting: true, ..wait }, look).await;
-        known.map_err(|trouble| trouble.gate_as(Cause::Leader))?;
-        Ok(leaders.into_inner().unwrap_or_else(PoisonError::into_inner))
+        let wait = Wait::new(&step.id, EventSubject::Service(service.clone()), "able to name its leader", ELECTION);
+        self.wait_for(&wait, look).await.map_err(|trouble| trouble.gate_as(Cause::Leader))
     }
 
     async fn pick_failed(&self, step: &Step, left: &[&Roll], trouble: StepError) -> Halt {
-        if trouble.cause == Cause::Halted {
-            return Halt::Halted;
-        }
         let service = left.first().map(|roll| EventSubject::Service(roll.service.clone()));
         match service {
             Some(subject) => self.halt(step, &subject, Some(ActionKind::PickNext), None, trouble).await,

@@ -1,7 +1,6 @@
 //! Services whose instances are all stopped before the first one starts. After a first interruption the run
 //! still starts them as planned. After a rollback the others start at the generation that they had.
 
-use super::events::EventKind;
 use super::roll::InstanceRoll;
 use super::run::Run;
 use super::step_error::{Cause, StepError};
@@ -33,6 +32,7 @@ impl Run<'_> {
     pub(crate) fn stopped(&self, step: &Step, roll: &Roll) {
         let mut state = self.state();
         state.stopping.remove(&roll.instance);
+        state.processes.remove(&roll.instance);
         if step.wave == Some(Wave::Recreate) {
             state.recreated.insert(roll.instance.clone());
         }
@@ -67,7 +67,7 @@ impl Run<'_> {
             let Some(recreated) = self.recreated_roll(&id) else { continue };
             if upgraded_services.contains(&recreated.instance.service) {
                 let text = "it stays down: other instances of its service already run the new version".to_owned();
-                self.tell(EventKind::Warned { subject: EventSubject::Instance(id), text }).await;
+                self.warn(EventSubject::Instance(id), text).await;
                 continue;
             }
             let within = recreated.instance.module.ready.as_ref().map_or(WITHIN, |gate| gate.within);
@@ -78,7 +78,7 @@ impl Run<'_> {
             };
             if let Err(trouble) = recreated.recorded(ActionKind::StartAgain, work).await {
                 let text = format!("it could not be started again at its previous generation: {}", trouble.why);
-                self.tell(EventKind::Warned { subject: EventSubject::Instance(id), text }).await;
+                self.warn(EventSubject::Instance(id), text).await;
             }
         }
     }

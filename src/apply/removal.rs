@@ -1,31 +1,28 @@
 //! The drain of an instance before its removal. It may take hours, and events tell what is left. The instance is
 //! stopped only when nothing is left on it.
 
-use super::events::EventKind;
-use super::gate::Wait;
 use super::mutation::Mutation;
-use super::progress_watch::ProgressWatch;
+use super::retry::retried;
 use super::run::Run;
 use super::step_error::{Cause, StepError};
 use super::subject::EventSubject;
+use super::wait::{Unmet, Wait};
 use crate::desired::Instance;
-use crate::host::{AwaitedWork, Op, Question, WorkLeft};
+use crate::host::{AwaitedWork, Op, Question};
 use crate::inventory::printable;
 use crate::model::{Drain, DrainSetting};
 use crate::plan::Step;
 use serde_json::Value;
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::time::{Instant, sleep, sleep_until};
+use tokio::time::Instant;
 
-/// How often the rest is read, if its answer comes quickly.
-const EVERY: Duration = Duration::from_secs(1);
+/// The pauses between two looks. A look may start a slow tool, and the next batch should not wait four times as long.
+const PAUSES: RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::from_secs(5);
 
 /// How long the rest must be unchanged before the module is asked for the reason.
 const AGAIN: Duration = Duration::from_mins(1);
-
-/// How often a request to tidy up is tried. Each try may start a slow tool.
-const TIDY_TRIES: u32 = 3;
 
 /// How many items of the rest are named.
 const NAMED: usize = 5;
@@ -58,72 +55,43 @@ impl Run<'_> {
     ) -> Result<(), StepError> {
         let services = self.connections.services();
         let subject = EventSubject::Instance(instance.id.clone());
-        let wait = Wait { ends_when_halting: true, ..Wait::new(&step.id, subject, "drained", within) };
+        let wait = Wait::new(&step.id, subject, "drained", within).for_work(AwaitedWork::Drain(instance.id.clone()));
+        let wait = Wait { pauses: PAUSES, twice: true, finishes_check: true, ..wait };
         let began = Instant::now();
-        let mut watch = ProgressWatch::new(began, within);
         // Each is written again and again: new data may have come, or the service moves it in batches.
         let mut due: Vec<_> = instance.drain_settings(&drain.sets).into_iter().map(|moved| (moved, began)).collect();
-        let (mut last_rest, mut changed_at) = (None, began);
-        let mut was_empty = false;
-        let mut why = String::new();
-        loop {
-            let asked = Instant::now();
+        let (mut last_rest, mut changed_at, mut why) = (Vec::new(), began, String::new());
+        let mut failure = None;
+        let check = async || {
             let rest = self.unless_interrupted(&wait, services.remaining_data(&instance.id)).await?;
-            let next_look = wait.next_check(asked, EVERY);
-            self.locks_held().await?;
-            let now = Instant::now();
-            if watch.is_due(now) {
-                let reading = self.unless_interrupted(&wait, self.drain_work(instance, rest.as_deref().ok())).await?;
-                watch.see(reading, now, Instant::now());
+            let rest = rest.map_err(Unmet::unanswered)?;
+            if rest.is_empty() {
+                return Ok(());
             }
-            let is_late = now >= watch.deadline();
-            let says = match &rest {
-                Ok(rest) if rest.is_empty() && was_empty => return Ok(()),
-                Ok(rest) => {
-                    was_empty = rest.is_empty();
-                    if !was_empty && due.iter().any(|(_, at)| *at <= Instant::now()) {
-                        let moved = self.move_away(step, &mut due, instance).await;
-                        why = moved.err().map(|trouble| trouble.why).unwrap_or_default();
-                    }
-                    if last_rest.as_ref() != Some(rest) {
-                        (last_rest, changed_at) = (Some(rest.clone()), Instant::now());
-                    } else if !was_empty && (is_late || changed_at.elapsed() >= AGAIN) {
-                        why = services.why_data_remains(&instance.id, rest).await.unwrap_or(why);
-                        changed_at = Instant::now();
-                    }
-                    describe_rest(rest, &why)
-                }
-                Err(why) => why.clone(),
-            };
-            if self.is_halting() {
-                return Err(StepError::new(Cause::Halted, "the run ends").answered(says));
+            if due.iter().any(|(_, at)| *at <= Instant::now()) {
+                failure = self.move_away(step, &mut due, instance).await.err().map(|trouble| trouble.why);
             }
-            if is_late {
-                return Err(wait.expired(&watch, began.elapsed(), says));
+            if rest != last_rest {
+                (last_rest, changed_at, why) = (rest, Instant::now(), String::new());
+            } else if changed_at.elapsed() >= AGAIN.min(within / 2) {
+                why = services.why_data_remains(&instance.id, &last_rest).await.unwrap_or_default();
+                changed_at = Instant::now();
             }
-            self.tell_progress(&wait, says, began.elapsed(), watch.report(Instant::now())).await;
-            self.unless_interrupted(&wait, sleep_until(next_look.min(watch.deadline()))).await?;
-        }
-    }
-
-    /// What the module's `progress` tells of a drain, and the number of items that are left, which every drain knows.
-    async fn drain_work(&self, instance: &Instance, rest: Option<&[Value]>) -> WorkLeft {
-        let mut work = self.connections.services().work_left(&AwaitedWork::Drain(instance.id.clone())).await;
-        if let Some(rest) = rest {
-            work.add("item", [(String::new(), rest.len() as u64)]);
-        }
-        work
+            let says = describe_rest(&last_rest, failure.as_deref().filter(|_| why.is_empty()).unwrap_or(&why));
+            Err(Unmet::with_work(says, "item", [(String::new(), last_rest.len() as u64)]))
+        };
+        self.wait_for(&wait, check).await
     }
 
     /// The rules that must hold before a drain begins. A rule without an answer does not hold.
     async fn may_drain(&self, drain: &Drain, instance: &Instance) -> Result<(), StepError> {
         for rule in &drain.rules {
             let name = instance.module.rule(rule.name.as_str());
-            if self.waived(name.as_str()) {
+            if self.plan.waives(name.as_str()) {
                 continue;
             }
             let question = Question::Safe { instance: instance.id.clone(), rule: rule.name.clone() };
-            let verdict = self.connections.services().ask(&question).await;
+            let verdict = self.ask_with_retries(&question).await;
             if !verdict.holds() {
                 let why = format!("{} can't be drained (rule {}): {}", instance.id, rule.name, verdict.says);
                 return Err(StepError::new(Cause::Gate, why).answered(verdict.says));
@@ -153,14 +121,14 @@ impl Run<'_> {
     /// Computes a new value of a setting from its value now, and writes it.
     async fn set_moved(&self, step: &Step, moved: &DrainSetting, instance: &Arc<Instance>) -> Result<(), StepError> {
         let (service, setting) = (&instance.service, &moved.setting);
-        let value = self.read_setting(&step.id, service, setting).await?;
+        let value = self.setting(&step.id, service, setting).read().await?;
         let to = instance.drained_value(moved, &value);
         let to = to.map_err(|error| StepError::new(Cause::Setting, format!("{setting} of {service}: {error}")))?;
         let Some(to) = to else { return Ok(()) };
         if moved.put_back {
             self.set(&step.id, instance, setting, &to).await
         } else {
-            self.write_setting(&step.id, service, setting, &to).await
+            self.setting(&step.id, service, setting).write(&to).await
         }
     }
 
@@ -171,19 +139,15 @@ impl Run<'_> {
             return self.set_moved(step, moved, instance).await;
         }
         let (services, service, setting) = (self.connections.services(), &instance.service, &moved.setting);
-        let mut why = String::new();
-        for _ in 0..TIDY_TRIES {
-            let written = async {
-                let value = services.read_setting(service, setting).await?;
-                services.write_setting(service, setting, &value).await
-            };
-            let Err(says) = written.await else { return Ok(()) };
-            why = says;
-            self.locks_held().await?;
-            sleep(EVERY).await;
-        }
+        let written = retried(async || {
+            self.locks_held().await.map_err(|trouble| trouble.why)?;
+            let value = services.read_setting(service, setting).await?;
+            services.write_setting(service, setting, &value).await
+        });
+        let Err(why) = written.await else { return Ok(()) };
+        self.locks_held().await?;
         let text = format!("its data has moved, but the drain's `{setting}` may still be set: {why}");
-        self.tell(EventKind::Warned { subject: EventSubject::Instance(instance.id.clone()), text }).await;
+        self.warn(EventSubject::Instance(instance.id.clone()), text).await;
         Ok(())
     }
 
@@ -209,9 +173,6 @@ fn describe_rest(rest: &[Value], why: &str) -> String {
     };
     let names: Vec<String> = rest.iter().take(NAMED).map(name).collect();
     let more = if rest.len() > NAMED { ", …" } else { "" };
-    let text = match rest.len() {
-        0 => "nothing is left to move".to_owned(),
-        count => format!("{count} left to move: {}{more}", names.join(", ")),
-    };
+    let text = format!("{} left to move: {}{more}", rest.len(), names.join(", "));
     printable(&if why.is_empty() { text } else { format!("{text}; {why}") }, 700)
 }

@@ -2,19 +2,16 @@
 //! was left.
 
 use super::commits::commits;
-use super::events::EventKind;
 use super::failure_report::{FailureReport, NOTHING_ELSE};
-use super::gate::Wait;
 use super::mutation::Mutation;
 use super::run::Run;
 use super::step_error::{Cause, StepError};
 use super::subject::EventSubject;
 use super::wave_members::{MemberState, WaveMembers};
 use crate::desired::Instance;
-use crate::host::{AwaitedWork, HookTime, Op};
+use crate::host::{HookTime, Op};
 use crate::inventory::HoldKind;
-use crate::model::{Gate, ServiceName};
-use crate::plan::{Action, ActionKind, GateKind, Refusal, Roll, Step, Wave};
+use crate::plan::{Action, ActionKind, Refusal, Roll, Step, Wave};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -74,16 +71,6 @@ impl Run<'_> {
                 Err(self.halt(step, &subject, None, None, trouble).await)
             }
         }
-    }
-
-    /// Whether a gate of a service counts only when it holds twice in a row.
-    pub(crate) fn wants_twice(&self, service: &ServiceName, gate: GateKind) -> bool {
-        let Some(service) = self.platform.services.get(service) else { return false };
-        let gate = match gate {
-            GateKind::Healthy => &service.module.healthy,
-            GateKind::Converged => &service.module.converged,
-        };
-        gate.as_ref().is_some_and(Gate::wants_twice)
     }
 }
 
@@ -161,7 +148,7 @@ impl InstanceRoll<'_> {
                 run.put_back_all(self.step, &instance).await?;
                 let is_removed = self.has(|action| matches!(action, Action::Withdraw));
                 if is_removed && self.roll.members.iter().next().is_some() {
-                    run.after_stop(&instance).await
+                    run.after_stop(self.step, &instance).await
                 } else {
                     Ok(())
                 }
@@ -205,11 +192,11 @@ impl InstanceRoll<'_> {
     }
 
     /// Does something between two records in the journal.
-    pub(crate) async fn recorded(
+    pub(crate) async fn recorded<T>(
         &self,
         action: ActionKind,
-        work: impl Future<Output = Result<(), StepError>>,
-    ) -> Result<(), StepError> {
+        work: impl Future<Output = Result<T, StepError>>,
+    ) -> Result<T, StepError> {
         self.run.recorded(&self.roll.instance.host, &self.step.id, &self.subject(), action, work).await
     }
 
@@ -228,7 +215,7 @@ impl InstanceRoll<'_> {
             // Another run may have the lock by now, so this one changes nothing more.
             "esapply lost the lock, so it changed nothing more".clone_into(&mut report.then);
         } else if let Some(way_back) = self.way_back(action, disturbed, &trouble.cause) {
-            self.roll_back(way_back, &mut report).await;
+            self.roll_back(way_back, &trouble, &mut report).await;
         } else {
             self.run.put_back_of(&self.step.id, &self.roll.instance).await;
             let left = if disturbed { "the instance was left as it is" } else { "the instance was not changed" };
@@ -273,7 +260,7 @@ impl InstanceRoll<'_> {
     /// Whether a lost run had switched the instance, and had not seen it healthy.
     fn was_on_trial(&self) -> bool {
         let id = &self.instance.id;
-        let seen = self.run.observed(&id.host).and_then(|host| host.instances.get(id.role.as_str()));
+        let seen = self.run.inventory.instance(id);
         seen.is_some_and(|seen| seen.on_trial)
     }
 
@@ -288,7 +275,7 @@ impl InstanceRoll<'_> {
     /// Keeps a stopped leader down until the other members have elected one of them: it could win again otherwise.
     async fn await_successor(&self) {
         // With these waivers the others may be too few for an election.
-        if self.run.waived(Refusal::QUORUM) || self.run.waived(Refusal::QUORUM_OUTAGE) {
+        if self.run.plan.waives(Refusal::QUORUM) || self.run.plan.waives(Refusal::QUORUM_OUTAGE) {
             return;
         }
         let others: Vec<_> = self.roll.members.iter().collect();
@@ -319,6 +306,7 @@ impl InstanceRoll<'_> {
             let mut state = run.state();
             state.started.insert(instance.id.clone());
             state.recreated.remove(&instance.id);
+            state.processes.remove(&instance.id);
         }
         let op = Op::Start { host: Arc::clone(&host), instance: Arc::clone(instance), first };
         run.operate(&op).await?;
@@ -332,51 +320,6 @@ impl InstanceRoll<'_> {
 
     pub(crate) async fn hooks(&self, when: HookTime) -> Result<(), StepError> {
         self.run.hooks(&self.step.id, &self.instance, when).await
-    }
-
-    pub(crate) async fn await_ready(&self, within: Duration) -> Result<(), StepError> {
-        let twice = self.instance.module.ready.as_ref().is_some_and(Gate::wants_twice);
-        let only_waits = matches!(self.roll.actions[..], [Action::AwaitReady { .. }]) && self.roll.rollback.is_none();
-        let wait = Wait { twice, ends_when_halting: only_waits, ..self.wait("ready", within) };
-        let wait = Wait { ends_when_interrupted: self.may_leave_unready(), ..wait };
-        self.run.wait(&wait, &self.run.serves_current_generation(&self.instance.id)).await
-    }
-
-    pub(crate) async fn await_healthy(&self, within: Duration) -> Result<(), StepError> {
-        self.await_wave().await?;
-        let twice = self.run.wants_twice(&self.roll.service, GateKind::Healthy);
-        let mut wait = Wait { twice, ..self.wait("part of a healthy service", within) };
-        wait.work.push(AwaitedWork::Recovery(self.roll.service.clone()));
-        wait.ends_when_interrupted = !self.restarts();
-        if self.has(|action| matches!(action, Action::Withdraw)) {
-            // The instance is removed: its process need not live.
-            wait.process = None;
-        }
-        let share = self.share_health_checks(self.healthy_after_change());
-        self.run.wait_for(&wait, || self.run.shared_health(&share)).await
-    }
-
-    /// Waits until the other instances of its wave serve. If one of them was left down, this one stays as it is: it serves,
-    /// and a further restart would not make the service healthy.
-    async fn await_wave(&self) -> Result<(), StepError> {
-        let Some(wave) = self.wave else { return Ok(()) };
-        wave.set(&self.roll.instance, MemberState::Serves);
-        let Err(left_down) = wave.all_serve().await else { return Ok(()) };
-        let why = format!("{} can't be healthy while {left_down} is down", self.roll.service);
-        let text = format!("it serves, but {why}; the next esapply checks it again");
-        self.run.tell(EventKind::Warned { subject: self.subject(), text }).await;
-        Err(StepError::new(Cause::Halted, why))
-    }
-
-    async fn soak(&self, for_: Duration) -> Result<(), StepError> {
-        let questions = [self.run.serves_current_generation(&self.roll.instance), self.healthy_after_change()];
-        self.run.soak(&self.wait("healthy for the whole soak", for_), &questions).await
-    }
-
-    /// A wait during which the process of the instance must live.
-    pub(crate) fn wait<'w>(&'w self, condition: &'w str, within: Duration) -> Wait<'w> {
-        let wait = Wait::new(&self.step.id, self.subject(), condition, within);
-        Wait { process: Some(&self.instance), ..wait }
     }
 
     pub(crate) fn subject(&self) -> EventSubject {

@@ -7,15 +7,16 @@
 //! An instance that is being adopted goes back to the unit that ran it. Its hold is written when that unit is started:
 //! after a controller that died earlier, the next plan continues the adoption, which can go back again.
 
+use super::collect_report::next_after_rollback;
 use super::events::EventKind;
 use super::failure_report::{FailureReport, NOTHING_ELSE};
-use super::gate::Wait;
 use super::mutation::Mutation;
 use super::roll::InstanceRoll;
 use super::run::Run;
 use super::step_error::{Cause, StepError};
+use super::wait::Wait;
 use crate::desired::DesiredHost;
-use crate::host::{FailureKind, HookTime, Op, Question};
+use crate::host::{AwaitedWork, FailureKind, HookTime, Op, Question};
 use crate::inventory::{Hold, HoldKind, InstanceObservation};
 use crate::model::{Digest, Gate, OnFailure};
 use crate::plan::{Action, ActionKind};
@@ -73,7 +74,7 @@ impl InstanceRoll<'_> {
     }
 
     /// Goes back, and writes into the report how that ended.
-    pub(crate) async fn roll_back(&self, way_back: WayBack<'_>, report: &mut FailureReport) {
+    pub(crate) async fn roll_back(&self, way_back: WayBack<'_>, cause: &StepError, report: &mut FailureReport) {
         let id = &self.roll.instance;
         self.run.tell(EventKind::RollingBack { instance: id.clone() }).await;
         let (went_back, place) = match way_back {
@@ -86,7 +87,7 @@ impl InstanceRoll<'_> {
             Ok(()) => {
                 self.run.state().rolled_back.push(id.clone());
                 report.then = format!("{id} was rolled back to {place} and is healthy again; {NOTHING_ELSE}");
-                report.next = String::from("esplan --diff full    # correct cluster.kdl, then run esapply again");
+                report.next = next_after_rollback(cause, id);
                 self.run.tell(EventKind::RolledBack { instance: id.clone() }).await;
             }
             Err(RollbackFailure { trouble, .. }) if trouble.cause == Cause::Halted => {
@@ -143,9 +144,9 @@ impl InstanceRoll<'_> {
     /// Waits until the process of the old unit and its service are well. That process has no record to watch.
     async fn await_old_unit(&self) -> Result<(), RollbackFailure> {
         let (module, id) = (&self.instance.module, &self.roll.instance);
-        let wait =
-            |condition, gate: &Option<Gate>| Wait { process: None, ..self.wait(condition, limit(gate.as_ref())) };
-        let (ready, healthy) = (wait("ready", &module.ready), wait("part of a healthy service", &module.healthy));
+        let ready = self.wait("ready", limit(module.ready.as_ref())).for_work(AwaitedWork::Start(id.clone()));
+        let healthy = self.health_wait("part of a healthy service", limit(module.healthy.as_ref()));
+        let [ready, healthy] = [ready, healthy].map(|wait| Wait { process: None, ..wait });
         let (serves, is_healthy) = (Question::Ready(id.clone()), self.healthy_after_change());
         // The old process may have another name than the instance, and so never be `ready`.
         let is_judged_by_ready = self.was_ready_in_old_unit() || module.healthy.is_none();
@@ -160,7 +161,7 @@ impl InstanceRoll<'_> {
 
     fn was_ready_in_old_unit(&self) -> bool {
         let id = &self.roll.instance;
-        let observed = self.run.observed(&id.host).and_then(|host| host.instances.get(id.role.as_str()));
+        let observed = self.run.inventory.instance(id);
         let verdict = self.run.inventory.services.get(&self.roll.service).and_then(|service| service.ready.get(id));
         observed.is_some_and(InstanceObservation::runs_in_old_unit) && verdict.is_some_and(|verdict| verdict.holds())
     }
@@ -188,7 +189,7 @@ impl InstanceRoll<'_> {
             let hooks = self.back_action(ActionKind::RollBackBeforeStop, self.hooks(HookTime::BeforeStop));
             if let Err(RollbackFailure { trouble, .. }) = hooks.await {
                 let text = format!("a `before-stop` hook failed before the rollback: {}", trouble.why);
-                self.run.tell(EventKind::Warned { subject: self.subject(), text }).await;
+                self.run.warn(self.subject(), text).await;
             }
         }
         let (instance, within) = (Arc::clone(&self.instance), self.instance.process.stop_within);

@@ -5,6 +5,7 @@ use super::flow_state::FlowState;
 use super::mutation::Mutation;
 use super::open_silences::OpenSilences;
 use super::recent_answers::RecentAnswers;
+use super::retry::retried;
 use super::shared_checks::SharedChecks;
 use super::step_error::{Cause, StepError};
 use super::subject::EventSubject;
@@ -13,7 +14,7 @@ use crate::desired::{DesiredHost, HeartbeatFlow, Instance, Platform};
 use crate::host::{AwaitedWork, Connections, FailureKind, Host, LockGuard, ObservationRequest, Op, WorkLeft};
 use crate::inventory::{HostObservation, Inventory, UndoRecord};
 use crate::model::{Digest, HostName, InstanceId, Name, RoleId, ServiceName};
-use crate::plan::{ActionKind, Plan, Step, StepId, rounds};
+use crate::plan::{Plan, Step, StepId, rounds};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
@@ -48,7 +49,7 @@ pub(crate) struct Run<'a> {
     phased: BTreeMap<(Name, InstanceId), Arc<Instance>>,
     by_host: BTreeMap<HostName, Vec<Arc<Instance>>>,
     /// The plan's digest, which every journal begins with.
-    digest: OnceLock<Digest>,
+    pub(super) digest: OnceLock<Digest>,
     /// Hosts that were compared with the plan.
     looked: BTreeMap<HostName, OnceCell<()>>,
     /// Journals whose first line is written. Two actions on a host may begin at the same time.
@@ -70,6 +71,8 @@ pub(crate) struct Run<'a> {
 /// The state that changes while the run goes on.
 #[derive(Debug, Default)]
 pub(crate) struct RunState {
+    /// How many steps are done.
+    pub(crate) done_steps: usize,
     /// A step failed: nothing else is disturbed.
     pub(crate) halting: bool,
     /// Instances that are stopped, or about to be, by a roll that is not done yet.
@@ -84,6 +87,8 @@ pub(crate) struct RunState {
     pub(crate) has_skipped_gate: bool,
     /// Instances that were started in this run.
     pub(crate) started: BTreeSet<InstanceId>,
+    /// The processes that gates have seen, unless the run has stopped them since.
+    pub(crate) processes: BTreeMap<InstanceId, SeenProcess>,
     /// Instances whose change is accepted by the later step that waits for them.
     pub(crate) unawaited: BTreeSet<InstanceId>,
     /// The generations that instances were switched to in this run, rollbacks included.
@@ -112,6 +117,17 @@ pub(crate) struct RunState {
     pub(crate) silences: OpenSilences,
     /// Hosts whose journals were deleted with everything else, or that have not returned from a reboot.
     pub(crate) without_journal: BTreeSet<HostName>,
+}
+
+/// The process of an instance at the last look.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct SeenProcess {
+    /// Its pid and its start time.
+    pub(crate) identity: (u32, u64),
+    /// When it was seen first.
+    pub(crate) since: Instant,
+    /// How many processes were seen before it.
+    pub(crate) restarts: u32,
 }
 
 /// The certificates that a run has given to an instance.
@@ -186,7 +202,7 @@ impl<'a> Run<'a> {
             state: Mutex::new(RunState { undo, ..RunState::default() }),
             recent_answers: RecentAnswers::default(),
             shared_checks: SharedChecks::default(),
-            flow: platform.flow().filter(|_| plan.may_disturb_flow()),
+            flow: platform.flow().filter(|_| plan.heartbeats.is_some()),
             flow_check: tokio::sync::Mutex::new(()),
             safety: tokio::sync::Mutex::new(()),
             settings: tokio::sync::Mutex::new(()),
@@ -232,14 +248,8 @@ impl<'a> Run<'a> {
         }
     }
 
-    pub(crate) async fn action_began(&self, step: &StepId, subject: &EventSubject, action: ActionKind) {
-        let (step, subject) = (step.clone(), subject.clone());
-        self.tell(EventKind::ActionBegan { step, subject, action }).await;
-    }
-
-    pub(crate) async fn action_ended(&self, step: &StepId, subject: &EventSubject, action: ActionKind, took: Duration) {
-        let (step, subject) = (step.clone(), subject.clone());
-        self.tell(EventKind::ActionEnded { step, subject, action, took }).await;
+    pub(crate) async fn warn(&self, subject: EventSubject, text: String) {
+        self.tell(EventKind::Warned { subject, text }).await;
     }
 
     /// The journal of this run on a host. The cell is set when its first line is written.
@@ -300,6 +310,12 @@ impl<'a> Run<'a> {
         self.connections.host(name).ok_or_else(missing)
     }
 
+    /// Observes a host once.
+    pub(crate) async fn observe(&self, name: &HostName, verify: bool) -> Result<HostObservation, StepError> {
+        let wanted = ObservationRequest { host: self.desired_host(name)?, instances: self.instances_on(name), verify };
+        Ok(self.host(name)?.observe(&wanted).await?)
+    }
+
     /// Compares a host with the plan, just before its first step: it must not have changed since.
     pub(crate) async fn look(&self, name: &HostName) -> Result<(), StepError> {
         let unknown = || StepError::new(Cause::Plan, format!("the plan has no fingerprint of {name}"));
@@ -308,9 +324,7 @@ impl<'a> Run<'a> {
             return Ok(());
         }
         let look = async {
-            let (host, instances) = (self.desired_host(name)?, self.instances_on(name));
-            let wanted = ObservationRequest { host, instances, verify: self.options.verify };
-            let seen = self.host(name)?.observe(&wanted).await?;
+            let seen = retried(async || self.observe(name, self.options.verify).await).await?;
             let changed = self.plan.changed_on(name, &seen).ok_or_else(unknown)?;
             if changed.is_empty() {
                 return Ok(());

@@ -26,7 +26,7 @@ impl Run<'_> {
             members.push(roll.instance.clone());
         }
         let healthy = Question::of_service(roll.service.clone(), GateKind::Healthy, members.clone());
-        let unhealthy = if services.ask(&healthy).await.holds() {
+        let unhealthy = if self.ask(&healthy).await.holds() {
             BTreeSet::new()
         } else {
             services.unhealthy(&roll.service, &members).await
@@ -37,7 +37,7 @@ impl Run<'_> {
     /// Those of them that still wait for their own change, or are back at what they ran before.
     pub(crate) fn unhealthy_without_change(&self, service: &ServiceName) -> BTreeSet<InstanceId> {
         let state = self.state();
-        let found = |id: &InstanceId| self.observed(&id.host)?.instances.get(id.role.as_str())?.current;
+        let found = |id: &InstanceId| self.inventory.instance(id)?.current;
         let is_changed = |id: &InstanceId| match state.switched.get(id) {
             Some(generation) => Some(*generation) != found(id),
             None => state.started.contains(id),
@@ -67,23 +67,11 @@ impl Run<'_> {
 
     pub(super) fn waives_health(&self, service: &ServiceName) -> bool {
         let service = self.platform.services.get(service);
-        service.is_some_and(|service| self.waived(health_waiver(&service.module).as_str()))
+        service.is_some_and(|service| self.plan.waives(health_waiver(&service.module).as_str()))
     }
 }
 
 impl InstanceRoll<'_> {
-    /// The question whether the service is healthy enough to stop the instance.
-    pub(crate) fn healthy_before_stop(&self, members: Vec<InstanceId>) -> Question {
-        if self.run.waives_health(&self.roll.service) {
-            return self.run.serves_running_version(&self.roll.instance);
-        }
-        let mut unhealthy = self.run.unhealthy_without_change(&self.roll.service);
-        if !unhealthy.contains(&self.roll.instance) {
-            unhealthy.clear();
-        }
-        Question::Service { service: self.roll.service.clone(), gate: GateKind::Healthy, members, unhealthy }
-    }
-
     /// The question whether the service is healthy with the members that are expected after the change. The instance itself
     /// counts, unless it was rolled back to the generation with which it was unhealthy before.
     pub(crate) fn healthy_after_change(&self) -> Question {

@@ -4,7 +4,7 @@ use super::recent_answers::AnswerTopic;
 use super::run::Run;
 use crate::desired::Instance;
 use crate::host::Question;
-use crate::inventory::ProcessObservation;
+use crate::inventory::{ProcessObservation, Verdict};
 use crate::model::InstanceId;
 use futures::future::join_all;
 use std::collections::BTreeSet;
@@ -17,7 +17,7 @@ impl Run<'_> {
             return self.serves_current_generation(id);
         }
         let module = self.platform.declared.get(id).map(|instance| &instance.module);
-        let seen = self.observed(&id.host).and_then(|host| host.instances.get(id.role.as_str()));
+        let seen = self.inventory.instance(id);
         let version = module.zip(seen).and_then(|(module, seen)| seen.version_of(module));
         Question::Serves { instance: id.clone(), version }
     }
@@ -63,10 +63,15 @@ impl Run<'_> {
         down
     }
 
-    async fn not_serving<'i>(&self, instances: &[&'i Instance]) -> BTreeSet<&'i InstanceId> {
-        let services = self.connections.services();
+    /// Whether each of these instances serves.
+    pub(super) async fn ask_serving(&self, instances: &[&Instance]) -> Vec<Verdict> {
         let questions: Vec<Question> = instances.iter().map(|one| self.serves_running_version(&one.id)).collect();
-        let verdicts = join_all(questions.iter().map(|question| services.ask(question))).await;
+        join_all(questions.iter().map(|question| self.ask_with_retries(question))).await
+    }
+
+    /// An instance whose state is unknown is among them: no stop may rely on it.
+    async fn not_serving<'i>(&self, instances: &[&'i Instance]) -> BTreeSet<&'i InstanceId> {
+        let verdicts = self.ask_serving(instances).await;
         instances.iter().zip(verdicts).filter(|(_, verdict)| !verdict.holds()).map(|(one, _)| &one.id).collect()
     }
 

@@ -10,14 +10,15 @@ use tokio::time::Instant;
 const SHARED_FOR: Duration = Duration::from_millis(500);
 
 impl Run<'_> {
-    /// What is left of all this work.
-    pub(super) async fn read_work(&self, all: &[AwaitedWork]) -> WorkLeft {
+    /// What is left of all this work, and of the work that a check has `measured`.
+    pub(super) async fn read_work(&self, all: &[AwaitedWork], measured: WorkLeft) -> WorkLeft {
         let mut sum = WorkLeft::default();
         for awaited in all {
             let WorkLeft { by_unit, failure } = self.shared_reading(awaited).await;
             sum.failure = sum.failure.or(failure);
             by_unit.into_iter().for_each(|(unit, pieces)| sum.add(&unit, pieces));
         }
+        measured.by_unit.into_iter().for_each(|(unit, pieces)| sum.add(&unit, pieces));
         sum
     }
 

@@ -3,7 +3,6 @@
 //! A silence is short, and is extended while the run lives. So it needs no record: after a lost controller it expires.
 //! Nothing here fails a step.
 
-use super::events::EventKind;
 use super::open_silences::OpenSilence;
 use super::run::Run;
 use super::subject::EventSubject;
@@ -140,7 +139,7 @@ impl Run<'_> {
         let earlier = self.state().silences.failed_at.insert(service.clone(), Instant::now());
         if earlier.is_none() {
             let subject = EventSubject::Service(service.clone());
-            self.tell(EventKind::Warned { subject, text: format!("{what}: {why}") }).await;
+            self.warn(subject, format!("{what}: {why}")).await;
         }
     }
 
@@ -148,7 +147,7 @@ impl Run<'_> {
     /// them, too.
     fn silence_rules(&self) -> Vec<(ServiceName, Name)> {
         let is_installed = |id: &InstanceId| {
-            let observed = self.observed(&id.host).and_then(|host| host.instances.get(id.role.as_str()));
+            let observed = self.inventory.instance(id);
             observed.is_some_and(|observed| observed.current.is_some()) || self.state().started.contains(id)
         };
         let ours = self.platform.services.values().filter(|service| !service.module.silences.is_empty());

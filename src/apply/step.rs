@@ -2,15 +2,16 @@
 
 use super::events::EventKind;
 use super::failure_report::FailureReport;
-use super::gate::Wait;
 use super::mutation::Mutation;
 use super::next_instance::PickStep;
 use super::roll::Halt;
 use super::run::Run;
+use super::settings::SettingAccess;
 use super::step_error::{Cause, StepError};
 use super::subject::EventSubject;
+use super::wait::{EarlyEnd, Wait};
 use crate::desired::{Instance, Software};
-use crate::host::{Op, Question};
+use crate::host::{AwaitedWork, Op, Question};
 use crate::inventory::DestroyRecord;
 use crate::model::{HostName, InstanceId, Name, ServiceName};
 use crate::plan::{ActionKind, GateKind, Step, StepKind};
@@ -65,7 +66,8 @@ impl Run<'_> {
                 return self.recorded(host, &step.id, subject, action, work).await;
             }
             StepKind::Repair { service, instance, setting, value } => {
-                let work = self.set_setting(&step.id, service, instance.as_ref(), setting, value);
+                let (instance, ends) = (instance.as_ref(), EarlyEnd::AtInterrupt);
+                let work = SettingAccess { instance, ends, ..self.setting(&step.id, service, setting) }.write(value);
                 return self.recorded(&journal_host, &step.id, subject, action, work).await;
             }
             StepKind::Gate { service, gate, members, within } => {
@@ -159,7 +161,7 @@ impl Run<'_> {
         for rule in rules {
             let condition = format!("ready for phase {phase} (rule {rule})");
             let wait = Wait::new(&step.id, EventSubject::Service(service.clone()), &condition, within);
-            let wait = Wait { ends_when_halting: true, ..wait };
+            let wait = Wait { work: vec![AwaitedWork::Recovery(service.clone())], ..wait };
             let (service, phase, rule) = (service.clone(), phase.clone(), rule.clone());
             let question = Question::Before { service, phase, rule, members: members.to_vec() };
             self.wait(&wait, &question).await.map_err(|trouble| trouble.gate_as(Cause::Unsafe))?;
@@ -179,12 +181,13 @@ impl Run<'_> {
             return Ok(());
         }
         let wait = Wait::new(&step.id, EventSubject::Service(service.clone()), gate.action().name(), within);
-        let wait = Wait { twice: self.wants_twice(service, gate), ends_when_halting: true, ..wait };
+        let work = if gate == GateKind::Healthy { AwaitedWork::Recovery } else { AwaitedWork::Convergence };
+        let wait = Wait { twice: self.wants_twice(service, gate), ..wait.for_work(work(service.clone())) };
         let unhealthy = self.unhealthy_until_later_step(service);
         let question = Question::Service { service: service.clone(), gate, members: members.to_vec(), unhealthy };
         self.wait(&wait, &question).await?;
         match gate {
-            GateKind::Healthy => Box::pin(self.await_carried_heartbeats(&step.id, service, members)).await?,
+            GateKind::Healthy => Box::pin(self.await_carried_heartbeats(step, service, members)).await?,
             GateKind::Converged => self.tell_remaining_faults(service).await,
         }
         Ok(())

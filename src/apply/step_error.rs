@@ -12,6 +12,19 @@ pub(crate) struct StepError {
     pub(crate) why: String,
     /// What a gate answered last.
     pub(crate) answer: Option<String>,
+    /// Set if a wait has run out of time.
+    pub(crate) expiry: Option<Box<Expiry>>,
+}
+
+/// How a wait has run out of time.
+#[derive(Debug, Clone)]
+pub(crate) struct Expiry {
+    /// Its last check got no answer.
+    pub(crate) is_unanswered: bool,
+    /// It has seen progress.
+    pub(crate) has_advanced: bool,
+    /// The setting that raises its limit.
+    pub(crate) raised_by: Option<String>,
 }
 
 /// The kinds of failures.
@@ -41,7 +54,34 @@ pub(crate) enum Cause {
 
 impl StepError {
     pub(crate) fn new(cause: Cause, why: impl Into<String>) -> Self {
-        Self { cause, why: why.into(), answer: None }
+        Self { cause, why: why.into(), answer: None, expiry: None }
+    }
+
+    pub(crate) fn halted() -> Self {
+        Self::new(Cause::Halted, "the run ends")
+    }
+
+    /// Gives a wait that has run out of time other words, made from its last answer.
+    pub(crate) fn expired_as(self, why: impl FnOnce(&str) -> String) -> Self {
+        match self.answer.as_deref().filter(|_| self.expiry.is_some()) {
+            Some(answer) => Self { why: why(answer), ..self },
+            None => self,
+        }
+    }
+
+    /// The setting that would have given the wait more time.
+    pub(crate) fn limit(&self) -> Option<&str> {
+        self.expiry.as_ref()?.raised_by.as_deref()
+    }
+
+    /// Whether a wait has run out of time without an answer.
+    pub(crate) fn is_unanswered(&self) -> bool {
+        self.expiry.as_ref().is_some_and(|expiry| expiry.is_unanswered)
+    }
+
+    /// Whether a wait has run out of time with signs of slowness: missing answers, or progress.
+    pub(crate) fn is_slow(&self) -> bool {
+        self.expiry.as_ref().is_some_and(|expiry| expiry.is_unanswered || expiry.has_advanced)
     }
 
     pub(crate) fn answered(mut self, answer: impl Into<String>) -> Self {

@@ -5,23 +5,17 @@ use super::events::EventKind;
 use super::roll::{Halt, InstanceRoll};
 use super::run::Run;
 use super::step_error::{Cause, StepError};
-use super::stop_safety::stop_limit;
-use super::stop_together::{BrokenLimit, PartLimits, SafePart};
+use super::stop_judge::{AFTER_HOOKS, StopJudge};
+use super::stop_limits::{BrokenLimit, PartLimits};
 use super::subject::EventSubject;
 use super::wave_members::{MemberState, WaveMembers};
 use crate::desired::Instance;
 use crate::history::JournalRecord;
 use crate::host::HookTime;
-use crate::inventory::Verdict;
 use crate::model::{InstanceId, ZoneName};
 use crate::plan::{Action, ActionKind, Roll, Step};
 use futures::future::join_all;
-use std::sync::{Arc, Mutex, PoisonError};
-use std::time::Duration;
-
-/// How long a wave may be unsafe after its hooks. Then they are undone: their settings may be what keeps the service from
-/// recovering.
-const AFTER_HOOKS: Duration = Duration::from_mins(1);
+use std::sync::Arc;
 
 /// How often a wave is chosen before the rollout stops, if it is unsafe after its hooks each time.
 const TRIES: u32 = 3;
@@ -65,7 +59,7 @@ impl Run<'_> {
         let results = rolls.iter().map(|roll| async move {
             let result = self.roll_in(step, roll, Some(wave)).await;
             let question = self.serves_running_version(&roll.instance);
-            let serves = result.is_ok() || self.connections.services().ask(&question).await.holds();
+            let serves = result.is_ok() || self.ask_with_retries(&question).await.holds();
             wave.set(&roll.instance, if serves { MemberState::Serves } else { MemberState::LeftDown });
             result
         });
@@ -84,7 +78,8 @@ impl Run<'_> {
         let _alone = self.safety.lock().await;
         let mut attempt = 1;
         loop {
-            let chosen = first.choose_wave(&instances, next.limits).await;
+            let choose = async || first.wave_judge().safe_part(&instances, next.limits).await;
+            let chosen = first.recorded(ActionKind::CheckSafe, first.wait_until_safe(None, choose)).await;
             let part = chosen.map_err(WaveFailure::of(&first.roll.instance, Some(ActionKind::CheckSafe)))?;
             let is_chosen = |one: &&InstanceRoll<'_>| part.instances.iter().any(|chosen| chosen.id == one.instance.id);
             let wave: Vec<&InstanceRoll<'_>> = candidates.iter().filter(is_chosen).collect();
@@ -123,7 +118,7 @@ impl Run<'_> {
         });
         join_all(looks).await.into_iter().collect::<Result<(), _>>()?;
         if self.is_halting() {
-            return Err(failed(None)(StepError::new(Cause::Halted, "the run ends")));
+            return Err(failed(None)(StepError::halted()));
         }
         if let Some(broken) = split_by {
             first.tell_split(next, wave.len(), broken).await.map_err(failed(None))?;
@@ -134,38 +129,16 @@ impl Run<'_> {
             first.recorded(ActionKind::BeforeStop, hooks).await.map_err(failed(Some(ActionKind::BeforeStop)))?;
         }
         let instances: Vec<&Instance> = instances.iter().map(Arc::as_ref).collect();
-        first.confirm_wave(&instances).await.map_err(failed(Some(ActionKind::CheckSafe)))
+        // Nothing but the records of the stops comes after this judgement.
+        let judge = async || first.wave_judge().judge(&instances).await;
+        first.wait_until_safe(Some(AFTER_HOOKS), judge).await.map_err(failed(Some(ActionKind::CheckSafe)))
     }
 }
 
 impl InstanceRoll<'_> {
-    /// Waits until some of the candidates, of which this instance is the first, may stop together.
-    async fn choose_wave<'i>(
-        &self,
-        candidates: &[&'i Instance],
-        limits: PartLimits,
-    ) -> Result<SafePart<'i>, StepError> {
-        let chosen = Mutex::new(None);
-        let choose = || async {
-            let part = self.run.safe_part(candidates, limits, self.healthy_members()).await;
-            let found = verdict(part.as_ref().err());
-            *chosen.lock().unwrap_or_else(PoisonError::into_inner) = part.ok();
-            found
-        };
-        self.recorded(ActionKind::CheckSafe, self.wait_until_safe(stop_limit(&self.instance), choose)).await?;
-        let chosen = chosen.into_inner().unwrap_or_else(PoisonError::into_inner);
-        chosen.ok_or_else(|| StepError::new(Cause::Unsafe, "no instance is safe to stop"))
-    }
-
-    /// Judges the wave once more. Nothing but the records of the stops comes after this.
-    async fn confirm_wave(&self, wave: &[&Instance]) -> Result<(), StepError> {
-        let judge = || async { verdict(self.run.judge_together(wave, self.healthy_members()).await.err().as_ref()) };
-        self.wait_until_safe(AFTER_HOOKS, judge).await
-    }
-
-    /// The members with which the service has to be healthy. The generation that a rollback leaves may be why it is not.
-    fn healthy_members(&self) -> Option<&[InstanceId]> {
-        (!self.goes_back()).then_some(&self.roll.members)
+    /// The service need not be healthy for a rollback: the generation that it leaves may be why it is not.
+    fn wave_judge(&self) -> StopJudge<'_> {
+        StopJudge::new(self.run, (!self.goes_back()).then_some(&self.roll.members))
     }
 
     /// Says in the output and in the journal why only `stopping` of the candidates go now.
@@ -178,8 +151,4 @@ impl InstanceRoll<'_> {
         self.run.tell(EventKind::Split { step, service, zone, stopping, of, rule, says }).await;
         self.run.write(&self.roll.instance.host, &record).await
     }
-}
-
-fn verdict(objection: Option<&impl ToString>) -> Verdict {
-    Verdict::known(objection.is_none(), objection.map(ToString::to_string).unwrap_or_default())
 }

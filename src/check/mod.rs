@@ -10,6 +10,7 @@ mod budget;
 mod certificates;
 mod deletions;
 mod destroy;
+mod heartbeats;
 mod holds;
 mod index;
 mod maintenance;
@@ -75,4 +76,5 @@ fn judge_changes(reading: &Reading<'_>, violations: &mut Vec<Violation>) {
     certificates::judge(reading, violations);
     removal::judge(reading, violations);
     holds::judge(reading, violations);
+    heartbeats::judge(reading.plan, reading.platform, violations);
 }

@@ -48,6 +48,10 @@ pub enum Violation {
     AdoptionDeletes { step: String, service: ServiceName },
     #[error("the canary `{step}` does not soak")]
     NoSoak { step: String },
+    #[error("`{step}` may stop the lines, and does not wait for heartbeats")]
+    NoHeartbeats { step: String },
+    #[error("the plan does not wait for heartbeats after its last step")]
+    NoLastHeartbeats,
     #[error("`{step}` picks {take} of {candidates} candidates, with a budget of {budget}")]
     BadPick { step: String, take: u32, candidates: usize, budget: u32 },
     #[error("`{step}` changes instances in waves, but {why}")]

@@ -29,6 +29,7 @@ mod failed_rules;
 mod faults;
 mod fingerprint;
 mod flow;
+mod heartbeat_gates;
 mod hold_command;
 mod host_requirements;
 mod host_rules;
@@ -96,6 +97,7 @@ pub use commands::plan;
 pub use expected_waves::ExpectedWaves;
 pub use faults::health_waiver;
 pub use fingerprint::{Fingerprint, Reliance, Stale};
+pub use heartbeat_gates::{HeartbeatGate, HeartbeatGates};
 pub use host_requirements::requirement_checks;
 pub use input::{CommitOrder, PlanInput, PlanOptions, Request, Target, UnknownTarget};
 pub use maintenance::{MaintenancePlan, plan_maintenance};
@@ -142,6 +144,9 @@ pub struct Plan {
     pub members: Vec<Arc<[InstanceId]>>,
     /// Steps, each after those that it needs.
     pub steps: Vec<Step>,
+    /// Where the run waits for heartbeats. Absent without a flow, and in the plans of earlier releases.
+    #[serde(skip_serializing_if = "Option::is_none", default)]
+    pub heartbeats: Option<HeartbeatGates>,
     /// Everything that differs.
     pub changes: Vec<Change>,
     /// Unified diffs of files.
@@ -201,6 +206,11 @@ impl Plan {
     /// The refusals that are not waived.
     pub fn standing_refusals(&self) -> impl Iterator<Item = &Refusal> {
         self.refusals.iter().filter(|refusal| refusal.waived.is_none())
+    }
+
+    /// Whether the operator has waived a refusal.
+    pub fn waives(&self, name: &str) -> bool {
+        self.refusals.iter().any(|refusal| refusal.name.as_str() == name && refusal.waived.is_some())
     }
 
     /// Whether a step deletes data that a service keeps until then.

@@ -8,7 +8,7 @@ use super::staged_steps::is_staged;
 use super::step_group::{GroupKind, Pace, StepGroup, wave_name};
 use super::words;
 use crate::model::{InstanceId, Name, RoleId};
-use crate::plan::{Plan, Roll, Step, StepKind, Wave};
+use crate::plan::{HeartbeatGate, Plan, Roll, Step, StepKind, Wave};
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::mem::discriminant;
@@ -82,7 +82,10 @@ fn grouped(plan: &Plan) -> Vec<StepGroup<'_>> {
         let repeats = previous.is_some_and(|previous| discriminant(&previous.kind) == discriminant(&step.kind));
         previous = Some(step);
         match &step.kind {
-            StepKind::Roll(roll) => add_roll(&mut groups, &mut open, step, roll, parallel),
+            StepKind::Roll(roll) => {
+                let group = with_heartbeats(StepGroup::of_rolls(step, std::slice::from_ref(roll)), plan, step);
+                add_roll(&mut groups, &mut open, RollKey::new(&group, step, roll), group, parallel);
+            }
             kind => {
                 open = None;
                 match kind {
@@ -93,30 +96,51 @@ fn grouped(plan: &Plan) -> Vec<StepGroup<'_>> {
                     | StepKind::Destroy { .. }
                         if repeats => {}
                     StepKind::Retire { .. } => groups.push(service_steps::retire(plan)),
-                    _ => groups.extend(destroy_steps::group(plan, kind).or_else(|| service_steps::group(step))),
+                    _ => {
+                        let group = destroy_steps::group(plan, kind).or_else(|| service_steps::group(step));
+                        groups.extend(group.map(|group| with_heartbeats(group, plan, step)));
+                    }
                 }
             }
         }
     }
+    if let Some(last) = groups.last_mut().filter(|_| plan.heartbeats.as_ref().is_some_and(|gates| gates.at_end)) {
+        last.notes.push("the run ends when new heartbeats have arrived".to_owned());
+    }
     groups
+}
+
+/// Adds the wait for heartbeats at the end of a step to its entry.
+fn with_heartbeats<'a>(mut group: StepGroup<'a>, plan: &Plan, step: &Step) -> StepGroup<'a> {
+    let wait = match plan.heartbeat_gate(step) {
+        None => return group,
+        Some(HeartbeatGate::Canary) => "heartbeats arrive",
+        Some(HeartbeatGate::CanaryIfReversible) => "heartbeats arrive, if the setting can be put back",
+        Some(HeartbeatGate::Carried) => "its heartbeats arrive",
+    };
+    if group.actions.is_empty() {
+        group.notes.push(format!("then waits until {wait}"));
+    } else {
+        group.actions.push(wait.to_owned());
+        group.gates.push("heartbeats".to_owned());
+    }
+    group
 }
 
 /// Adds a roll to the open group, or begins a new one. Parallel and consecutive rolls are not in one group.
 fn add_roll<'a>(
     groups: &mut Vec<StepGroup<'a>>,
     open: &mut Option<OpenGroup>,
-    step: &'a Step,
-    roll: &'a Roll,
+    key: RollKey,
+    group: StepGroup<'a>,
     parallel: bool,
 ) {
-    let group = StepGroup::of_rolls(step, std::slice::from_ref(roll));
-    let key = RollKey::new(&group, step, roll);
     let same_group =
         open.as_mut().filter(|open| open.key == key && open.parallel.is_none_or(|known| known == parallel));
     if let (Some(open), Some(last)) = (same_group, groups.last_mut()) {
         open.parallel = Some(parallel);
         last.pace = if parallel { Pace::All } else { Pace::One };
-        last.instances.push(&roll.instance);
+        last.instances.extend(group.instances);
         last.deletes.extend(group.deletes);
         last.take += 1;
     } else {

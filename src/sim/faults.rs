@@ -9,6 +9,10 @@ use std::time::Duration;
 pub struct Faults {
     /// The controller dies at one of its operations.
     pub crash: Option<Crash>,
+    /// What happens to single reads, by their number from 0.
+    pub reads: BTreeMap<usize, ReadFault>,
+    /// What never answers.
+    pub unanswered: Vec<ReadTarget>,
     /// Content generations that do not work.
     pub bad: BTreeMap<Digest, GenerationFault>,
     /// One of so many operations fails, and succeeds when it is repeated. 0: none.
@@ -25,6 +29,8 @@ pub struct Faults {
     pub never_safe: BTreeSet<Name>,
     /// Settings whose writes fail.
     pub unwritable: BTreeSet<Name>,
+    /// How long the write of a setting takes, also one that fails.
+    pub write_takes: Duration,
     /// Hosts on which the command of a maintenance fails.
     pub failing_command: BTreeSet<HostName>,
     /// Hosts that do not return from a reboot.
@@ -43,6 +49,32 @@ pub struct Faults {
     pub slow_flow: Duration,
     /// The milliseconds that the clocks of hosts are ahead.
     pub clock_ahead: BTreeMap<HostName, i64>,
+}
+
+/// What happens to one read.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ReadFault {
+    /// It fails at once.
+    Fails,
+    /// It runs into its timeout.
+    Hangs,
+    /// Its answer takes seconds.
+    IsLate,
+}
+
+/// What a read asks.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum ReadTarget {
+    /// A host, for its state or that of a process.
+    Host(HostName),
+    /// An instance, whether it serves.
+    Instance(InstanceId),
+    /// Any service as a whole.
+    Service,
+    /// The last heartbeat of a host.
+    Written(HostName),
+    /// The heartbeats in the store.
+    Arrived,
 }
 
 /// Heartbeats do not arrive, although all services are healthy.
@@ -107,6 +139,8 @@ pub enum GenerationFault {
     GivesUp,
     /// Its process ends and is started again, every second.
     CrashLoop,
+    /// It serves, and its process ends and is started again each time after so long.
+    KeepsEnding(Duration),
     /// It runs, but never serves.
     NeverReady,
     /// It serves, and makes the service unhealthy after this time.

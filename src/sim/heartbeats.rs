@@ -1,7 +1,7 @@
 //! Heartbeats in memory. They wait while a service on their way does not serve, and while a fault holds them back.
 
 use super::SimCluster;
-use super::faults::{FlowCause, FlowFault, FlowPart};
+use super::faults::{FlowCause, FlowFault, FlowPart, ReadTarget};
 use super::sim_flow::{HeartbeatFate, SimHeartbeat, millis};
 use super::world::SimWorld;
 use crate::desired::{HeartbeatFlow, HeartbeatSender};
@@ -116,12 +116,12 @@ impl SimCluster {
 #[async_trait]
 impl Heartbeats for SimCluster {
     async fn written(&self, writer: &InstanceId) -> Result<WrittenHeartbeat, String> {
-        self.alive().await;
+        self.read_begins(ReadTarget::Written(writer.host.clone())).await?;
         self.world().settled().last_heartbeat(&writer.host)
     }
 
     async fn burst(&self, sender: &HeartbeatSender<'_>) -> Result<WrittenHeartbeat, String> {
-        self.alive().await;
+        self.read_begins(ReadTarget::Written(sender.writer.id.host.clone())).await?;
         let (mut world, writer) = (self.world(), &sender.writer.id);
         let written = world.settled().clock();
         if let Some(series) = world.flow.present(&writer.host) {
@@ -132,7 +132,7 @@ impl Heartbeats for SimCluster {
     }
 
     async fn arrived(&self, _: &HeartbeatFlow<'_>, ranges: &[HeartbeatRange]) -> Result<HeartbeatArrivals, String> {
-        self.alive().await;
+        self.read_begins(ReadTarget::Arrived).await?;
         let mut world = self.world();
         let world = &*world.settled();
         let row = |range: &HeartbeatRange| {

@@ -1,6 +1,6 @@
 //! [`Host`] in memory: every operation changes a [`SimMachine`] as the real one changes a disk and its processes.
 
-use super::faults::{FaultTime, GenerationFault};
+use super::faults::{FaultTime, GenerationFault, ReadTarget};
 use super::machine::SimMachine;
 use super::trace::Effect;
 use super::{SimCluster, observe};
@@ -32,6 +32,11 @@ impl SimHost {
         HostError { host: self.name.clone(), kind, message: message.into() }
     }
 
+    async fn read_begins(&self) -> Result<(), HostError> {
+        let read = self.cluster.read_begins(ReadTarget::Host(self.name.clone())).await;
+        read.map_err(|why| self.error(FailureKind::TryAgain, why))
+    }
+
     fn reachable(&self) -> Result<(), HostError> {
         if self.cluster.world().is_unreachable(&self.name) {
             return Err(self.error(FailureKind::Unreachable, "no route to host"));
@@ -52,7 +57,7 @@ impl SimHost {
 #[async_trait]
 impl Host for SimHost {
     async fn observe(&self, wanted: &ObservationRequest) -> Result<HostObservation, HostError> {
-        self.cluster.alive().await;
+        self.read_begins().await?;
         self.reachable()?;
         let mut world = self.cluster.world();
         let world = world.settled();
@@ -81,13 +86,13 @@ impl Host for SimHost {
     }
 
     async fn signing_requests(&self, instance: &Instance) -> Result<SigningRequests, HostError> {
-        self.cluster.alive().await;
+        self.read_begins().await?;
         self.reachable()?;
         Ok(self.requests_of(instance))
     }
 
     async fn process_state(&self, instance: &Instance) -> Result<ProcessState, HostError> {
-        self.cluster.alive().await;
+        self.read_begins().await?;
         self.cluster.count_requests(1);
         self.reachable()?;
         let mut world = self.cluster.world();
@@ -105,12 +110,16 @@ impl Host for SimHost {
                 let again = u32::try_from(age.as_secs()).unwrap_or(0);
                 ProcessState::Running { pid: process.pid + again * 10_000, start_time: start_time + u64::from(again) }
             }
+            Some(GenerationFault::KeepsEnding(every)) => ProcessState::Running {
+                pid: process.pid,
+                start_time: start_time + age.as_secs() / every.as_secs().max(1),
+            },
             _ => ProcessState::Running { pid: process.pid, start_time },
         })
     }
 
     async fn watch(&self, instance: &Instance) -> Result<Option<Box<dyn ProcessWatch>>, HostError> {
-        self.cluster.alive().await;
+        self.read_begins().await?;
         self.reachable()?;
         Ok(self.cluster.watch(&instance.id))
     }
@@ -152,7 +161,7 @@ impl Host for SimHost {
     }
 
     async fn command_progress(&self, _prefix: &str, from: u64) -> Result<CommandProgress, HostError> {
-        self.cluster.alive().await;
+        self.read_begins().await?;
         self.reachable()?;
         Ok(self.follow_command(from))
     }

@@ -18,6 +18,7 @@ mod maintenance;
 mod observe;
 mod old_unit;
 mod placement;
+mod reads;
 mod services;
 mod shortcuts;
 mod sim_flow;
@@ -27,7 +28,7 @@ mod work_left;
 mod world;
 
 pub use behaviour::Behaviour;
-pub use faults::{Crash, FaultTime, Faults, FlowCause, FlowFault, FlowPart, GenerationFault};
+pub use faults::{Crash, FaultTime, Faults, FlowCause, FlowFault, FlowPart, GenerationFault, ReadFault, ReadTarget};
 pub use machine::{Data, Generation, SimCommand, SimInstance, SimMachine, SimProcess, SimTls, SimUnit};
 pub use placement::{DataPiece, PLACEMENT_RULE};
 pub use trace::{Effect, Traced};

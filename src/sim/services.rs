@@ -1,7 +1,7 @@
 //! [`Services`] in memory: they give verdicts without protocols.
 
 use super::SimCluster;
-use super::faults::FaultTime;
+use super::faults::{FaultTime, ReadTarget};
 use super::placement::{PLACEMENT_RULE, keeps_enough_copies};
 use super::trace::Effect;
 use crate::host::{AwaitedWork, Heartbeats, HookTime, Question, Services, SilenceRequest, WorkLeft};
@@ -29,7 +29,13 @@ impl SimServices {
 #[async_trait]
 impl Services for SimServices {
     async fn ask(&self, question: &Question) -> Verdict {
-        self.cluster.alive().await;
+        let target = match question {
+            Question::Ready(id) | Question::Serves { instance: id, .. } => ReadTarget::Instance(id.clone()),
+            _ => ReadTarget::Service,
+        };
+        if let Err(why) = self.cluster.read_begins(target).await {
+            return Verdict::unanswered(why);
+        }
         self.cluster.count_question(question);
         let mut world = self.cluster.world();
         let world = world.settled();
@@ -88,7 +94,7 @@ impl Services for SimServices {
     }
 
     async fn read_setting(&self, service: &ServiceName, setting: &Name) -> Result<Value, String> {
-        self.cluster.alive().await;
+        self.cluster.read_begins(ReadTarget::Service).await?;
         self.answers(service)?;
         Ok(self.cluster.setting(service, setting))
     }
@@ -96,6 +102,10 @@ impl Services for SimServices {
     async fn write_setting(&self, service: &ServiceName, setting: &Name, value: &Value) -> Result<(), String> {
         let number = self.cluster.operation_begins().await;
         self.answers(service)?;
+        let takes = self.cluster.world().faults.write_takes;
+        if !takes.is_zero() {
+            tokio::time::sleep(takes).await;
+        }
         {
             let mut world = self.cluster.world();
             if world.faults.unwritable.contains(setting) {
@@ -140,7 +150,7 @@ impl Services for SimServices {
     }
 
     async fn remaining_data(&self, instance: &InstanceId) -> Result<Vec<Value>, String> {
-        self.cluster.alive().await;
+        self.cluster.read_begins(ReadTarget::Service).await?;
         Ok(self.cluster.world().settled().left(instance))
     }
 
@@ -149,7 +159,10 @@ impl Services for SimServices {
     }
 
     async fn work_left(&self, awaited: &AwaitedWork) -> WorkLeft {
-        self.cluster.world().settled().work_left(awaited)
+        match self.cluster.read_begins(ReadTarget::Service).await {
+            Ok(()) => self.cluster.world().settled().work_left(awaited),
+            Err(why) => WorkLeft { failure: Some(why), ..WorkLeft::default() },
+        }
     }
 
     fn heartbeats(&self) -> Option<&dyn Heartbeats> {

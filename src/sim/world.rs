@@ -27,6 +27,7 @@ pub(crate) struct SimWorld {
     pub(crate) placement: Vec<DataPiece>,
     pub(crate) trace: Vec<Traced>,
     pub(crate) operations: usize,
+    pub(crate) reads: usize,
     /// Instances that are being drained, and since when.
     pub(super) excluded: BTreeMap<InstanceId, Instant>,
     /// Instances that were empty when they were stopped.
@@ -77,6 +78,7 @@ impl SimWorld {
             placement: Vec::new(),
             trace: Vec::new(),
             operations: 0,
+            reads: 0,
             excluded: BTreeMap::new(),
             emptied: BTreeSet::new(),
             leaders: BTreeMap::new(),
@@ -117,7 +119,7 @@ impl SimWorld {
         self.move_flow();
         self.faults = faults;
         self.faults_since = Instant::now();
-        self.operations = 0;
+        (self.operations, self.reads) = (0, 0);
         self.failed_start = false;
         // The locks of a controller that died end with it.
         for machine in self.hosts.values_mut() {

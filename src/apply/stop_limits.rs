@@ -1,13 +1,13 @@
-//! Whether several instances of one service may stop at the same time, and which of them may. The service's data decides,
-//! through the rules of its module; the zones of the hosts prove nothing.
+//! Budget, quorum and the rules of a module, applied to sets of instances within one look at their service.
 
 use super::budget::already_down;
 use super::mutation::Mutation;
 use super::run::Run;
 use crate::desired::Instance;
 use crate::host::{Question, Services};
+use crate::inventory::Verdict;
 use crate::model::{InstanceId, SafetyRule};
-use crate::plan::{GateKind, Refusal};
+use crate::plan::Refusal;
 use futures::future::join_all;
 use std::collections::BTreeSet;
 use std::fmt;
@@ -17,7 +17,7 @@ use std::sync::Arc;
 #[derive(Debug, Clone)]
 pub(crate) enum StopObjection {
     /// Fewer instances would not help: the service has to recover first.
-    NotNow(String),
+    NotNow(Verdict),
     /// Fewer of them may be safe.
     TooMany(BrokenLimit),
 }
@@ -33,13 +33,11 @@ impl StopObjection {
     fn too_many(rule: impl fmt::Display, says: impl Into<String>) -> Self {
         Self::TooMany(BrokenLimit { rule: rule.to_string(), says: says.into() })
     }
-}
 
-impl fmt::Display for StopObjection {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+    pub(crate) fn into_verdict(self) -> Verdict {
         match self {
-            Self::NotNow(why) => f.write_str(why),
-            Self::TooMany(BrokenLimit { rule, says }) => write!(f, "{rule}: {says}"),
+            Self::NotNow(verdict) => verdict,
+            Self::TooMany(BrokenLimit { rule, says }) => Verdict::no(format!("{rule}: {says}")),
         }
     }
 }
@@ -51,111 +49,35 @@ pub(crate) struct PartLimits {
     pub(crate) voters: usize,
 }
 
-/// Instances that may stop together now.
-pub(crate) struct SafePart<'i> {
-    pub(crate) instances: Vec<&'i Instance>,
-    /// Why it has fewer than it could have.
-    pub(crate) split_by: Option<BrokenLimit>,
-}
-
-impl Run<'_> {
-    /// Judges, once, whether these instances of one service may stop at the same time. The service has to be healthy with
-    /// `members`, unless that is `None`.
-    pub(crate) async fn judge_together(
-        &self,
-        instances: &[&Instance],
-        members: Option<&[InstanceId]>,
-    ) -> Result<(), StopObjection> {
-        match self.recovered_service(instances, members).await? {
-            Some(service) => service.judge(instances).await,
-            None => Ok(()),
-        }
-    }
-
-    /// As many of these instances of one service as may stop together now, and at least one. Earlier ones are preferred.
-    pub(crate) async fn safe_part<'i>(
-        &self,
-        candidates: &[&'i Instance],
-        limits: PartLimits,
-        members: Option<&[InstanceId]>,
-    ) -> Result<SafePart<'i>, StopObjection> {
-        let wanted = candidates.get(..limits.instances).unwrap_or(candidates);
-        let whole = || SafePart { instances: wanted.to_vec(), split_by: None };
-        let Some(service) = self.recovered_service(wanted, members).await? else { return Ok(whole()) };
-        let broken = match service.judge_within(wanted, limits).await {
-            Ok(()) => return Ok(whole()),
-            Err(StopObjection::TooMany(broken)) if candidates.len() > 1 => broken,
-            Err(objection) => return Err(objection),
-        };
-        let mut instances = service.largest_part(candidates, limits).await;
-        if instances.is_empty() {
-            // None may stop even alone. The objection to the first one says why.
-            instances.extend(candidates.first());
-        }
-        self.judge_together(&instances, members).await?;
-        let split_by = (instances.len() < wanted.len()).then_some(broken);
-        Ok(SafePart { instances, split_by })
-    }
-
-    /// The service of the instances, if it is healthy and the rules that pass by themselves hold. `None` without instances.
-    async fn recovered_service<'s>(
-        &'s self,
-        instances: &[&'s Instance],
-        members: Option<&[InstanceId]>,
-    ) -> Result<Option<ServiceNow<'s>>, StopObjection> {
-        let Some(first) = instances.first().copied() else { return Ok(None) };
-        if let Some(members) = members {
-            self.check_healthy_before_stops(first, instances, members).await?;
-        }
-        let mut existing = self.others_of_service(first);
-        existing.push(first);
-        let down = self.down_by_asking_all(&existing).await;
-        let services = self.connections.services();
-        let service = ServiceNow { run: self, services: services.for_one_look().unwrap_or(services), existing, down };
-        let passing = service.check_rules(first, instances, |rule| rule.passes).await;
-        passing.map_err(|objection| StopObjection::NotNow(objection.to_string()))?;
-        Ok(Some(service))
-    }
-
-    /// An unhealthy service is not disturbed further, unless the change may mend all of these instances.
-    async fn check_healthy_before_stops(
-        &self,
-        first: &Instance,
-        instances: &[&Instance],
-        members: &[InstanceId],
-    ) -> Result<(), StopObjection> {
-        // The operator has waived the majority, and without one the service can't be healthy.
-        let lacks_majority = instances.len() == 1 && first.votes && self.waived(Refusal::QUORUM);
-        if first.module.healthy.is_none() || lacks_majority {
-            return Ok(());
-        }
-        let mut unhealthy = self.unhealthy_without_change(&first.service);
-        if !instances.iter().all(|instance| unhealthy.contains(&instance.id)) {
-            unhealthy.clear();
-        }
-        let (service, members) = (first.service.clone(), members.to_vec());
-        let question = Question::Service { service, gate: GateKind::Healthy, members, unhealthy };
-        let verdict = self.connections.services().ask(&question).await;
-        if verdict.holds() {
-            return Ok(());
-        }
-        Err(StopObjection::NotNow(format!("{} is not healthy: {}", first.service, verdict.says)))
-    }
+/// What a stop is for, as far as that changes its judgement.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum StopPurpose {
+    /// A change of instances that serve.
+    Change,
+    /// A repair, a hold or a maintenance: the instances may be broken, or hang.
+    Care,
+    /// All instances of the service are replaced together, so budget and quorum do not count.
+    Recreate,
+    /// A leader stops before the other instances know the new voters. One that never served is no member yet.
+    HandOver,
+    /// A removal without a drain. The operator has waived the last copies, so only the rules count that pass by themselves.
+    Discard,
 }
 
 /// One look at a service, in which several sets of its instances can be judged.
-struct ServiceNow<'a> {
-    run: &'a Run<'a>,
+pub(super) struct ServiceNow<'a> {
+    pub(super) run: &'a Run<'a>,
+    pub(super) purpose: StopPurpose,
     /// Questions that are asked at the same time share their answers.
-    services: Arc<dyn Services>,
-    existing: Vec<&'a Instance>,
-    down: BTreeSet<&'a InstanceId>,
+    pub(super) services: Arc<dyn Services>,
+    pub(super) existing: Vec<&'a Instance>,
+    pub(super) down: BTreeSet<&'a InstanceId>,
 }
 
 impl ServiceNow<'_> {
     /// Adds candidates in their order, and leaves out each one that is not safe with those before it. So no further one
     /// fits. Adding an instance never makes an unsafe set safe, which saves most of the questions.
-    async fn largest_part<'i>(&self, candidates: &[&'i Instance], limits: PartLimits) -> Vec<&'i Instance> {
+    pub(super) async fn largest_part<'i>(&self, candidates: &[&'i Instance], limits: PartLimits) -> Vec<&'i Instance> {
         let (mut part, mut rest) = (Vec::new(), candidates.to_vec());
         loop {
             let fitting = self.how_many_fit(&part, &rest, limits).await;
@@ -189,7 +111,7 @@ impl ServiceNow<'_> {
         self.judge_within(&[part, more].concat(), limits).await.is_ok()
     }
 
-    async fn judge_within(&self, instances: &[&Instance], limits: PartLimits) -> Result<(), StopObjection> {
+    pub(super) async fn judge_within(&self, instances: &[&Instance], limits: PartLimits) -> Result<(), StopObjection> {
         let voters = instances.iter().filter(|instance| instance.votes).count();
         if voters > limits.voters {
             let says = format!("{voters} of them vote, and the majority can spare {}", limits.voters);
@@ -198,24 +120,39 @@ impl ServiceNow<'_> {
         self.judge(instances).await
     }
 
-    /// Budget, quorum, and the rules that do not pass by themselves. For `max-unavailable` the set counts as one instance
-    /// where the rules can judge it.
-    async fn judge(&self, instances: &[&Instance]) -> Result<(), StopObjection> {
+    /// Budget, quorum, and the rules that do not pass by themselves.
+    pub(super) async fn judge(&self, instances: &[&Instance]) -> Result<(), StopObjection> {
         let Some(first) = instances.first() else { return Ok(()) };
+        if self.purpose != StopPurpose::Recreate {
+            self.check_room(first, instances)?;
+        }
+        if self.purpose == StopPurpose::Discard || (instances.len() > 1 && self.run.mutated(Mutation::ZonesTrusted)) {
+            return Ok(());
+        }
+        self.check_rules(first, instances, |rule| !rule.passes).await
+    }
+
+    /// An instance that gives no answer may still serve. It stops alone, and only if the service has room for that.
+    pub(super) fn judge_hanging(&self, first: &Instance, instances: &[&Instance]) -> Result<(), StopObjection> {
+        if instances.len() > 1 {
+            let says = format!("the state of {} instances is unknown, so they do not stop together", instances.len());
+            return Err(StopObjection::too_many(Refusal::UNASKED, says));
+        }
+        self.check_room(first, instances)
+    }
+
+    /// Budget and quorum. For `max-unavailable` the set counts as one instance where the rules can judge it.
+    fn check_room(&self, first: &Instance, instances: &[&Instance]) -> Result<(), StopObjection> {
         let stopping: BTreeSet<&InstanceId> = instances.iter().map(|instance| &instance.id).collect();
         let others: Vec<&Instance> = self.existing.iter().copied().filter(|one| !stopping.contains(&one.id)).collect();
         let down = self.down_beside(instances);
-        self.run.check_budget(first, &down).map_err(StopObjection::NotNow)?;
+        self.run.check_budget(first, &down).map_err(|says| StopObjection::NotNow(Verdict::no(says)))?;
         if instances.len() > 1 {
             self.check_set_can_be_judged(first, &stopping, &down)?;
             check_each_role_serves(instances, &others, &down)?;
         }
         let quorum = self.run.check_quorum(instances, &others, &down);
-        quorum.map_err(|says| StopObjection::too_many(Refusal::QUORUM, says))?;
-        if instances.len() > 1 && self.run.mutated(Mutation::ZonesTrusted) {
-            return Ok(());
-        }
-        self.check_rules(first, instances, |rule| !rule.passes).await
+        quorum.map_err(|says| StopObjection::too_many(Refusal::QUORUM, says))
     }
 
     fn down_beside(&self, instances: &[&Instance]) -> BTreeSet<&InstanceId> {
@@ -256,7 +193,7 @@ impl ServiceNow<'_> {
     }
 
     /// Some of the module's `safe-to-stop` rules. They judge a set together with the instances that are down already.
-    async fn check_rules(
+    pub(super) async fn check_rules(
         &self,
         first: &Instance,
         instances: &[&Instance],
@@ -273,13 +210,16 @@ impl ServiceNow<'_> {
         let questions: Vec<(&SafetyRule, Question)> = rules.map(|rule| (rule, question(rule))).collect();
         let verdicts = join_all(questions.iter().map(|(_, question)| self.services.ask(question))).await;
         match questions.iter().zip(verdicts).find(|(_, verdict)| !verdict.holds()) {
+            Some(((rule, _), verdict)) if verdict.is_unknown() => {
+                Err(StopObjection::NotNow(Verdict { says: format!("{}: {}", rule.name, verdict.says), ..verdict }))
+            }
             Some(((rule, _), verdict)) => Err(StopObjection::too_many(&rule.name, verdict.says)),
             None => Ok(()),
         }
     }
 
     fn is_waived(&self, instance: &Instance, rule: &SafetyRule) -> bool {
-        self.run.waived(instance.module.rule(rule.name.as_str()).as_str())
+        self.run.plan.waives(instance.module.rule(rule.name.as_str()).as_str())
     }
 }
 

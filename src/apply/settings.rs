@@ -1,0 +1,69 @@
+//! Reads and writes the settings of services, and tries again until the limit passes.
+
+use super::collect_report::seconds;
+use super::run::Run;
+use super::step_error::{Cause, StepError};
+use super::subject::EventSubject;
+use super::wait::{EVEN_PAUSES, EarlyEnd, Unmet, Wait};
+use crate::model::{InstanceId, Name, ServiceName};
+use crate::plan::StepId;
+use serde_json::Value;
+use std::time::Duration;
+
+/// How long a setting may take to be read or written: a service may have to elect a new leader first.
+const WITHIN: Duration = Duration::from_mins(1);
+
+/// One setting of a service, or of one instance of it.
+#[derive(Clone, Copy)]
+pub(super) struct SettingAccess<'a> {
+    pub(super) run: &'a Run<'a>,
+    pub(super) step: &'a StepId,
+    pub(super) service: &'a ServiceName,
+    pub(super) instance: Option<&'a InstanceId>,
+    pub(super) name: &'a Name,
+    pub(super) ends: EarlyEnd,
+}
+
+impl Run<'_> {
+    /// A setting of a whole service. An interrupt does not end the access.
+    pub(super) const fn setting<'s>(
+        &'s self,
+        step: &'s StepId,
+        service: &'s ServiceName,
+        name: &'s Name,
+    ) -> SettingAccess<'s> {
+        SettingAccess { run: self, step, service, instance: None, name, ends: EarlyEnd::Never }
+    }
+}
+
+impl SettingAccess<'_> {
+    pub(super) async fn read(self) -> Result<Value, StepError> {
+        let services = self.run.connections.services();
+        self.until_done("read", async || match self.instance {
+            Some(instance) => services.read_own_setting(instance, self.name).await,
+            None => services.read_setting(self.service, self.name).await,
+        })
+        .await
+    }
+
+    pub(super) async fn write(self, value: &Value) -> Result<(), StepError> {
+        let services = self.run.connections.services();
+        self.until_done("written", async || match self.instance {
+            Some(instance) => services.write_own_setting(instance, self.name, value).await,
+            None => services.write_setting(self.service, self.name, value).await,
+        })
+        .await
+    }
+
+    /// `done` is "read" or "written".
+    async fn until_done<T>(self, done: &str, access: impl AsyncFn() -> Result<T, String>) -> Result<T, StepError> {
+        let Self { run, step, service, instance, name, ends } = self;
+        let setting = instance.map_or_else(|| format!("setting {name}"), |id| format!("setting {name} of {id}"));
+        let condition = format!("{setting} is {done}");
+        let wait = Wait::new(step, EventSubject::Service(service.clone()), &condition, WITHIN);
+        let wait = Wait { pauses: EVEN_PAUSES, ends, ..wait };
+        let result = run.wait_for(&wait, async || access().await.map_err(Unmet::unanswered)).await;
+        let why = |says: &str| format!("{service}: {setting} could not be {done} within {}: {says}", seconds(WITHIN));
+        result.map_err(|trouble| trouble.expired_as(why).gate_as(Cause::Setting))
+    }
+}

@@ -29,8 +29,12 @@ pub(super) fn judge(reading: &Reading<'_>, violations: &mut Vec<Violation>) {
         }
     }
     for service in reading.ended.iter().filter_map(|name| reading.platform.services.get(*name)) {
-        let stays = |other: &DesiredService| !reading.ended.contains(&other.name);
-        let is_harmless = service.instances.len() < 2 && !dependents(reading, service).any(stays);
+        let stays_up = |id: &InstanceId| reading.is_up(id) && !reading.index.stays_down.contains_key(id);
+        let is_harmed = |other: &DesiredService| {
+            let only_follows = other.module.changes_after.iter().any(|name| name.value == service.module.name.value);
+            !only_follows && other.instances.iter().any(stays_up)
+        };
+        let is_harmless = service.instances.len() < 2 && !dependents(reading, service).any(is_harmed);
         if !is_harmless && !reading.is_refused(Refusal::OUTAGE) {
             violations.push(Violation::EndsService { service: service.name.clone() });
         }
@@ -113,7 +117,7 @@ fn others_must_serve(reading: &Reading<'_>, roll: &Roll) -> bool {
     !roll.members.is_empty() && (voters == 0 || up * 2 > voters)
 }
 
-/// Running services that need a service directly.
+/// Running services that come directly after a service: they need it, or only change after it.
 fn dependents<'a>(reading: &'a Reading<'_>, service: &'a DesiredService) -> impl Iterator<Item = &'a DesiredService> {
     let module = &service.module.name.value;
     reading.platform.services.values().filter(move |other| {

@@ -48,6 +48,11 @@ fn is_selected(known: &Known<'_>, facts: &Facts<'_>) -> bool {
     facts.state != InstanceState::Unseen && known.selects(facts)
 }
 
+/// Whether the plan has a step for a running instance. A hand-started one without a generation keeps running.
+fn is_stopped(known: &Known<'_>, facts: &Facts<'_>) -> bool {
+    is_selected(known, facts) && facts.observed.is_some_and(|observed| observed.current.is_some())
+}
+
 /// Refuses hand-started and undeclared instances: they have no launcher that would honour the hold.
 pub(super) fn refuse_unmanaged(known: &Known<'_>, safety: &mut Safety) {
     let is_hand_started = |facts: &Facts<'_>| facts.running().is_some_and(|running| running.stranger);
@@ -67,7 +72,7 @@ pub(super) fn refuse_unmanaged(known: &Known<'_>, safety: &mut Safety) {
 /// Refuses to stop every instance of a service that has several, or one that a running service depends on.
 fn refuse_outage(known: &Known<'_>, service: &DesiredService, safety: &mut Safety) {
     let stays_up =
-        |other: &DesiredService| known.of_service(other).any(|facts| !facts.is_down() && !is_selected(known, facts));
+        |other: &DesiredService| known.of_service(other).any(|facts| !facts.is_down() && !is_stopped(known, facts));
     let platform = known.input.platform;
     let dependents = platform.services.values().filter(|other| {
         other.name != service.name && stays_up(other) && graph::needed(platform, &other.name).contains(&service.name)
@@ -99,10 +104,10 @@ struct ServiceStop<'p, 'a> {
 impl<'p, 'a> ServiceStop<'p, 'a> {
     fn new(known: &'p Known<'a>, declared: &'a DesiredService, safety: &mut Safety) -> Self {
         let is_running = |facts: &Facts<'_>| facts.running().is_some();
-        let stops_any = known.of_service(declared).any(|facts| is_running(facts) && is_selected(known, facts));
+        let stops_any = known.of_service(declared).any(|facts| is_running(facts) && is_stopped(known, facts));
         let keeps_any = known
             .of_service(declared)
-            .any(|facts| facts.state == InstanceState::Unseen || (is_running(facts) && !is_selected(known, facts)));
+            .any(|facts| facts.state == InstanceState::Unseen || (is_running(facts) && !is_stopped(known, facts)));
         let ends = stops_any && !keeps_any && removed::running(&known.input, &declared.name).is_empty();
         if ends {
             refuse_outage(known, declared, safety);

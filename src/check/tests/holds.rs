@@ -1,7 +1,8 @@
 //! Each thing that may go wrong with what is held on purpose.
 
 use super::*;
-use crate::inventory::{Hold, HoldKind, ProcessObservation};
+use crate::desired::Instance;
+use crate::inventory::{Hold, HoldKind, NotObserved, Observation, ProcessObservation};
 use crate::plan::{Request, Target};
 
 fn asking(asked: Request, only: &[&str], inventory: &Inventory) -> (Platform, Plan) {
@@ -79,6 +80,92 @@ fn unannounced_outages_and_stops_in_the_wrong_order_are_found() {
     assert!(found.iter().any(|one| matches!(one, Violation::EndsService { .. })), "{found:?}");
     let found = stop(&["all"], |plan| plan.steps.iter_mut().for_each(|step| step.after.clear()));
     assert!(found.iter().any(|one| matches!(one, Violation::StopsTooEarly { .. })), "{found:?}");
+}
+
+#[test]
+fn a_service_that_only_changes_after_another_does_not_need_it() {
+    let mut follower = store();
+    follower.changes_after.clone_from(&follower.after);
+    let platform =
+        platform_of(&[RoleSpec::new("coord", coord(), &["node1"]), RoleSpec::new("store", follower, &["node1"])]);
+    let inventory = converged(&platform);
+    let only = [Target::Instance(id("coord@node1"))].into();
+    let options = PlanOptions { request: Some(Request::Stop), only, ..PlanOptions::default() };
+    let plan = plan(&PlanInput { platform: &platform, inventory: &inventory, options: &options }).0;
+    assert!(plan.refusals.is_empty() && plan.steps.len() == 1, "{plan:?}");
+    assert_eq!(check(&plan, &platform, &inventory), vec![]);
+}
+
+const STATES: [&str; 9] =
+    ["up", "not ready", "dead", "stopped", "held", "by hand", "in its unit", "absent", "not observed"];
+
+fn put_into(state: &str, instance: &Instance, inventory: &mut Inventory) {
+    let one = &instance.id.to_string();
+    let hold = |what, from| Some(Hold { by: String::new(), why: String::new(), what, from, to: None, failed: false });
+    match state {
+        "not ready" => not_ready(inventory, one),
+        "dead" => kill(inventory, one),
+        "held" => of(inventory, one).held = hold(HoldKind::Stopped, None),
+        "stopped" => {
+            kill(inventory, one);
+            put_into("held", instance, inventory);
+        }
+        "by hand" => {
+            let running = process(inventory, one);
+            (running.stranger, running.supervised) = (true, None);
+            of(inventory, one).current = None;
+        }
+        "in its unit" => {
+            let running = process(inventory, one);
+            (running.stranger, running.supervised) = (true, None);
+            of(inventory, one).held = hold(HoldKind::RolledBack, Some(instance.content_generation));
+        }
+        "absent" => {
+            kill(inventory, one);
+            at(inventory, instance.id.host.as_str()).instances.clear();
+        }
+        "not observed" => {
+            kill(inventory, one);
+            let unseen = Observation::Unseen(NotObserved { why: "no route".to_owned() });
+            inventory.hosts.insert(instance.id.host.clone(), unseen);
+        }
+        _ => {}
+    }
+}
+
+/// The violations in the plan of each command for each target.
+fn violations_of_commands(platform: &Platform, inventory: &Inventory) -> Vec<String> {
+    let mut found = Vec::new();
+    for request in [Request::Stop, Request::Start, Request::Release, Request::Restart { since: 0 }, Request::Rollback] {
+        for targets in ["all", "coord", "store", "node2", "node1 node2"] {
+            let only = targets.split(' ').map(|target| Target::parse(target, platform).expect("a target")).collect();
+            let options = PlanOptions { request: Some(request), only, ..PlanOptions::default() };
+            let plan = plan(&PlanInput { platform, inventory, options: &options }).0;
+            let mut violations = check(&plan, platform, inventory);
+            // Hosts report a hand-started process only for a role with `adopt`, which these roles lack.
+            violations.retain(|one| !matches!(one, Violation::EndsAnother { .. }));
+            found.extend(violations.iter().map(|one| format!("{request:?} {targets}: {one}")));
+        }
+    }
+    found
+}
+
+#[test]
+fn the_check_accepts_the_plan_of_each_command_whatever_state_the_instances_have() {
+    let platform = platform_of(&[
+        RoleSpec::new("coord", coord(), &["node1"]),
+        RoleSpec::new("store", store(), &["node2", "node3"]),
+    ]);
+    let mut found = Vec::new();
+    let pairs = STATES.iter().flat_map(|first| STATES.map(|second| (*first, second)));
+    for states in pairs.flat_map(|(first, second)| [["up", first, second], [first, second, second]]) {
+        let mut inventory = converged(&platform);
+        for (state, instance) in states.iter().zip(platform.declared.values()) {
+            put_into(state, instance, &mut inventory);
+        }
+        found.extend(violations_of_commands(&platform, &inventory).iter().map(|one| format!("{states:?} {one}")));
+    }
+    assert!(found.is_empty(), "{}", found.join("\n"));
 }
 
 #[test]

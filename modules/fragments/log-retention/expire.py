@@ -30,6 +30,14 @@ def has_line(client: Client, index: str, query: object) -> bool:
     return bool(answer["hits"]["total"]["value"])
 
 
+def refresh(client: Client, index: str) -> None:
+    """The service may answer 200 although shards have failed. A copy that is not assigned counts only in `total`."""
+    answer = client.call("POST", f"/{index}/_refresh", repeatable=True)
+    shards = (answer.json() or {}).get("_shards", {})
+    if shards.get("failed") != 0 or not shards.get("successful"):
+        raise Refused(answer.status, "its refresh has failed, so it may have new lines; see `esplan status`")
+
+
 def is_expired(client: Client, index: str, keep_seconds: int) -> bool:
     """The service's clock has stamped the lines, so it also judges them. A line without a stamp keeps its index."""
     old = {"range": {"arrived": {"lt": f"now-{keep_seconds}s"}}}
@@ -37,7 +45,7 @@ def is_expired(client: Client, index: str, keep_seconds: int) -> bool:
     if has_line(client, index, recent):
         return False
     # A search does not see the lines of the last seconds, and a new index may still wait for its first one.
-    client.call("POST", f"/{index}/_refresh", repeatable=True)
+    refresh(client, index)
     return has_line(client, index, old) and not has_line(client, index, recent)
 
 

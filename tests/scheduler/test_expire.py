@@ -1,0 +1,40 @@
+"""The deletion of old log indices, on a stand-in for the service."""
+
+import json
+import sys
+import unittest
+from pathlib import Path
+from typing import Any, Dict
+from unittest import mock
+
+sys.path.extend(
+    str(Path(__file__).resolve().parents[2] / "modules/fragments" / name) for name in ("log-retention", "http")
+)
+
+import expire
+from http_client import Answer, Refused
+
+
+def is_expired(refreshed: Dict[str, int]) -> bool:
+    """Judges an index in which searches find only old lines."""
+
+    def call(method: str, path: str, body: Any = None, repeatable: bool = False) -> Answer:
+        if path.endswith("_refresh"):
+            return Answer(200, json.dumps({"_shards": refreshed}))
+        return Answer(200, json.dumps({"hits": {"total": {"value": int("range" in body["query"])}}}))
+
+    return expire.is_expired(mock.Mock(call=call), "lines-2026.01.01", 60)
+
+
+class Refreshes(unittest.TestCase):
+    def test_an_index_is_kept_unless_its_refresh_has_succeeded(self) -> None:
+        for shards in ({"total": 2, "successful": 1, "failed": 1}, {"total": 1, "successful": 0, "failed": 0}, {}):
+            with self.assertRaisesRegex(Refused, "may have new lines"):
+                is_expired(shards)
+
+    def test_a_replica_that_is_not_assigned_keeps_no_index(self) -> None:
+        self.assertTrue(is_expired({"total": 2, "successful": 1, "failed": 0}))
+
+
+if __name__ == "__main__":
+    unittest.main()

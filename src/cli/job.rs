@@ -5,16 +5,17 @@ use super::claim::{claim, run_name};
 use super::error::CliError;
 use super::exit::Exit;
 use super::flags::{CommonFlags, duration};
+use super::host_locks::{HostLocker, hosts_of};
 use super::job_choice::find;
 use super::job_rounds::JobRounds;
 use super::signals::cancel_on_signals;
 use super::terminal::Terminal;
 use super::world::LiveConnections;
 use super::{load, observe, planning};
-use crate::apply::{Cancel, JOB_WITHIN};
+use crate::apply::Cancel;
 use crate::desired::{DesiredHost, DesiredJob, Platform};
 use crate::history::JournalRecord;
-use crate::host::{Claim, Connections as _, FailureKind, Host, HostError, JobEnd, LockGuard, Op, Question};
+use crate::host::{Claim, Connections as _, FailureKind, Host, HostError, JobEnd, Op, Question};
 use crate::inventory::{HostObservation, Inventory, SoftwareObservation, printable, visible};
 use crate::model::{HostName, InstanceId, ServiceName};
 use crate::plan::{GateKind, StepId};
@@ -26,8 +27,6 @@ use tokio::time::{Instant, sleep};
 
 /// Longest message of a host or service, in characters.
 const MESSAGE: usize = 400;
-/// Pause before the next attempt to lock the hosts.
-const LOCK_PAUSE: Duration = Duration::from_secs(1);
 /// How often an unhealthy service is probed: a single bad answer must not cancel the work of a night.
 const HEALTH_PROBES: usize = 5;
 /// Pause between two such probes.
@@ -130,7 +129,9 @@ impl JobRun<'_> {
     async fn run(&self, terminal: &Terminal) -> Result<Exit, CliError> {
         let claim = claim();
         let hosts = self.hosts();
-        let locks = self.lock_all(&hosts, &claim, terminal).await?;
+        let Self { platform, connections, cancel, flags, .. } = self;
+        let locker = HostLocker { platform, connections, cancel, within: flags.lock_timeout, skips_broken: false };
+        let locks = locker.lock_all(hosts.clone(), &claim, terminal).await?;
         let others = self.platform.hosts.keys().filter(|host| !hosts.contains(*host)).cloned().collect();
         let inventory = observe::inventory(self.platform, self.connections, &others, false).await;
         self.refuse_unfinished_rollout(&inventory, &hosts)?;
@@ -219,71 +220,13 @@ impl JobRun<'_> {
 
     /// The job's host, those of the services that it works on, and those whose scheduled jobs work on them.
     fn hosts(&self) -> BTreeSet<HostName> {
-        let services = self.job.needs.iter().filter_map(|service| self.platform.services.get(service));
-        let members = services.flat_map(|service| &service.instances).map(|id| id.host.clone());
-        let scheduled = self.platform.hosts_of_jobs_on(&self.job.needs.iter().cloned().collect());
-        members.chain(scheduled).chain([self.job.host.clone()]).collect()
+        let mut hosts = hosts_of(self.platform, &self.job.needs.iter().cloned().collect());
+        hosts.insert(self.job.host.clone());
+        hosts
     }
 
     fn unreachable(&self, why: &str) -> CliError {
         CliError::new(format!("{}: {why}; nothing was run", self.job.host)).exiting(Exit::Unobserved)
-    }
-
-    /// Locks all hosts or none, and tries again until `--lock-timeout` is over.
-    async fn lock_all(
-        &self,
-        hosts: &BTreeSet<HostName>,
-        claim: &Claim,
-        terminal: &Terminal,
-    ) -> Result<Vec<Box<dyn LockGuard>>, CliError> {
-        let began = Instant::now();
-        let mut told = false;
-        loop {
-            let HostError { host, kind, message } = match self.try_lock_all(hosts, claim).await? {
-                Ok(locks) => return Ok(locks),
-                Err(error) => error,
-            };
-            let limit = match kind {
-                FailureKind::Locked => self.flags.lock_timeout,
-                FailureKind::JobRuns => self.flags.lock_timeout.max(JOB_WITHIN),
-                _ => {
-                    let exit = if kind == FailureKind::Unreachable { Exit::Unobserved } else { Exit::Error };
-                    return Err(CliError::new(format!("{host}: {message}; nothing was run")).exiting(exit));
-                }
-            };
-            if began.elapsed() >= limit {
-                let message = format!("{host} is locked by {message}; nothing was run");
-                return Err(CliError::with_help(message, "wait for it with --lock-timeout 10m").exiting(Exit::Locked));
-            }
-            if !told {
-                terminal.complain(&format!("waiting: {host} is locked by {message}\n"));
-                told = true;
-            }
-            tokio::select! {
-                () = sleep(LOCK_PAUSE) => {}
-                () = self.cancel.requested() => {
-                    return Err(CliError::new("interrupted; nothing was run").exiting(Exit::Interrupted));
-                }
-            }
-        }
-    }
-
-    /// One attempt. The inner error is that of the first host which could not be locked; all others are unlocked then.
-    async fn try_lock_all(
-        &self,
-        hosts: &BTreeSet<HostName>,
-        claim: &Claim,
-    ) -> Result<Result<Vec<Box<dyn LockGuard>>, HostError>, CliError> {
-        let mut locks = Vec::new();
-        for name in hosts {
-            let connection = self.connections.host(name).zip(self.platform.hosts.get(name));
-            let (machine, host) = connection.ok_or_else(|| self.unreachable("there is no connection"))?;
-            match machine.lock(&host.prefix, claim).await {
-                Ok(lock) => locks.push(lock),
-                Err(error) => return Ok(Err(error)),
-            }
-        }
-        Ok(Ok(locks))
     }
 
     fn refuse_unfinished_rollout(&self, inventory: &Inventory, hosts: &BTreeSet<HostName>) -> Result<(), CliError> {

@@ -22,6 +22,7 @@ mod fmt;
 pub mod format;
 mod gates;
 mod history;
+mod host_locks;
 mod import;
 mod init;
 mod job;

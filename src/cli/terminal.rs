@@ -4,7 +4,7 @@ use std::io::{IsTerminal as _, Write as _};
 use tracing_subscriber::filter::LevelFilter;
 
 /// The terminal or the files that the program writes to.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct Terminal {
     colour: bool,
     /// Standard error is a terminal: live progress can be drawn.

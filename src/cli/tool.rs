@@ -8,11 +8,12 @@ use super::job::JobJournal;
 use super::signals::cancel_on_signals;
 use super::terminal::Terminal;
 use super::tool_streams::OperatorStreams;
+use super::world::LiveConnections;
 use super::{load, planning, selection, tool_choice};
 use crate::apply::Cancel;
-use crate::desired::{DesiredTool, Instance, Platform};
+use crate::desired::{DesiredHost, DesiredTool, Instance, Platform};
 use crate::history::{JournalRecord, TOOL_RUN_ENDING};
-use crate::host::{Claim, Connections as _, FailureKind, HostError, Masker};
+use crate::host::{Claim, Connections as _, FailureKind, Host, HostError, Masker};
 use crate::inventory::printable;
 use crate::model::Digest;
 use crate::plan::StepId;
@@ -43,33 +44,65 @@ pub(crate) async fn run(common: &CommonFlags, flags: &ToolFlags, terminal: &Term
         terminal.print(&tools.list());
         return Ok(Exit::Done);
     };
-    run_named(common, &platform, &tools, wanted, arguments, terminal).await
+    ChosenTool::choose(common, &platform, &tools, wanted, terminal).await?.run(arguments, terminal).await
 }
 
-/// Runs one of the tools with further arguments, and records that in a journal.
-pub(super) async fn run_named(
-    common: &CommonFlags,
-    platform: &Platform,
-    tools: &tool_choice::ServiceTools<'_>,
-    wanted: &str,
-    arguments: &[String],
-    terminal: &Terminal,
-) -> Result<Exit, CliError> {
-    let (name, spec) = tools.named(wanted)?;
-    let connections = planning::connect(common, platform)?;
-    let instance = tools.instance_for(name, spec, &connections, terminal).await?;
-    let mut tool = instance.tool(name, spec, &platform.secrets).map_err(CliError::new)?;
-    let digest = Digest::of_parts(tool.command.iter().map(String::as_bytes));
-    tool.command.extend_from_slice(arguments);
-    let host = &instance.id.host;
-    let (machine, host) = connections
-        .host(host)
-        .zip(platform.hosts.get(host))
-        .ok_or_else(|| CliError::new(format!("{host}: there is no connection")))?;
-    let claim = claim();
-    let journal = JobJournal { machine, host: Arc::new(host.clone()), run: run_name(&claim) + TOOL_RUN_ENDING };
-    journal.record(header(platform, claim, digest)).await?;
-    run_recorded(&journal, instance, &tool, terminal).await
+/// A tool, and the instance that it runs beside.
+pub(super) struct ChosenTool<'a> {
+    pub(super) platform: &'a Platform,
+    pub(super) connections: LiveConnections,
+    pub(super) instance: &'a Instance,
+    pub(super) tool: DesiredTool,
+}
+
+impl<'a> ChosenTool<'a> {
+    pub(super) async fn choose(
+        common: &CommonFlags,
+        platform: &'a Platform,
+        tools: &tool_choice::ServiceTools<'a>,
+        wanted: &str,
+        terminal: &Terminal,
+    ) -> Result<Self, CliError> {
+        let (name, spec) = tools.named(wanted)?;
+        let connections = planning::connect(common, platform)?;
+        let instance = tools.instance_for(name, spec, &connections, terminal).await?;
+        let tool = instance.tool(name, spec, &platform.secrets).map_err(CliError::new)?;
+        Ok(Self { platform, connections, instance, tool })
+    }
+
+    /// Runs it with further arguments, and records that in a journal.
+    pub(super) async fn run(&self, arguments: &[String], terminal: &Terminal) -> Result<Exit, CliError> {
+        let digest = Digest::of_parts(self.tool.command.iter().map(String::as_bytes));
+        let (machine, host) = self.host()?;
+        let claim = claim();
+        let journal = JobJournal { machine, host: Arc::new(host.clone()), run: run_name(&claim) + TOOL_RUN_ENDING };
+        journal.record(header(self.platform, claim, digest)).await?;
+        run_recorded(&journal, self.instance, &self.with(arguments), terminal).await
+    }
+
+    /// Runs it with arguments under which it changes nothing, so without a journal. It gets no input: the next line of the
+    /// operator answers a question. Returns its exit code.
+    pub(super) async fn preview(&self, arguments: &[String], cancel: &Cancel) -> Result<u8, CliError> {
+        let (machine, host) = self.host()?;
+        let (operator, streams) = OperatorStreams::open(std::io::empty());
+        let ended = operator.attend(machine.tool(host, &self.with(arguments), streams), cancel).await;
+        ended.map_err(|error| {
+            let exit = if error.kind == FailureKind::Unreachable { Exit::Unobserved } else { Exit::Error };
+            CliError::new(error.to_string()).exiting(exit)
+        })
+    }
+
+    fn with(&self, arguments: &[String]) -> DesiredTool {
+        let mut tool = self.tool.clone();
+        tool.command.extend_from_slice(arguments);
+        tool
+    }
+
+    fn host(&self) -> Result<(Arc<dyn Host>, &DesiredHost), CliError> {
+        let name = &self.instance.id.host;
+        let host = self.connections.host(name).zip(self.platform.hosts.get(name));
+        host.ok_or_else(|| CliError::new(format!("{name}: there is no connection")))
+    }
 }
 
 /// The operator's arguments may have a password in them.
@@ -89,7 +122,7 @@ async fn run_recorded(
     let cancel = Cancel::new();
     let listener = tokio::spawn(cancel_on_signals(cancel.clone()));
     let began = Instant::now();
-    let (operator, streams) = OperatorStreams::open();
+    let (operator, streams) = OperatorStreams::open(std::io::stdin());
     let ended = operator.attend(journal.machine.tool(&journal.host, tool, streams), &cancel).await;
     let (exit, failed) = match &ended {
         Ok(0) => (Exit::Done, None),

@@ -5,7 +5,7 @@ use super::exit::Exit;
 use crate::apply::Cancel;
 use crate::host::{HostError, ToolInput, ToolOutput, ToolStreams};
 use crate::inventory::visible;
-use std::io::{self, IsTerminal, Read as _, Write};
+use std::io::{self, IsTerminal, Read, Write};
 use std::pin::pin;
 use tokio::sync::{mpsc, oneshot};
 
@@ -24,12 +24,12 @@ pub(super) struct OperatorStreams {
 }
 
 impl OperatorStreams {
-    pub(super) fn open() -> (Self, ToolStreams) {
+    pub(super) fn open(input: impl Read + Send + 'static) -> (Self, ToolStreams) {
         let (send_bytes, bytes) = mpsc::channel(WAITING);
         let (output, pieces) = mpsc::channel(WAITING);
         let (send_interrupt, interrupt) = oneshot::channel();
         let (send_written, written) = oneshot::channel();
-        std::thread::spawn(move || read_input(&send_bytes));
+        std::thread::spawn(move || read_input(input, &send_bytes));
         std::thread::spawn(move || send_written.send(write_output(pieces)));
         (Self { interrupt: send_interrupt, written }, ToolStreams { input: ToolInput { bytes, interrupt }, output })
     }
@@ -63,10 +63,10 @@ impl OperatorStreams {
     }
 }
 
-fn read_input(to: &mpsc::Sender<Vec<u8>>) {
+fn read_input(mut input: impl Read, to: &mpsc::Sender<Vec<u8>>) {
     let mut buffer = vec![0; PIECE];
     loop {
-        let piece = match io::stdin().read(&mut buffer) {
+        let piece = match input.read(&mut buffer) {
             Err(cause) if cause.kind() == io::ErrorKind::Interrupted => continue,
             read => buffer.get(..read.unwrap_or_default()).unwrap_or_default(),
         };

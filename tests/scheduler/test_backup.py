@@ -20,6 +20,7 @@ from http_client import Answer, Client
 from snapshots import Failure
 
 SINCE, NOW = 1000, 5000
+waived = mock.patch.dict("os.environ", ES_CLUSTER_UNSAVED="allow")
 
 
 class StandIn:
@@ -34,6 +35,10 @@ class StandIn:
         self.streams: List[str] = []
         self.stream_indices: List[str] = []
         self.health = "green"
+        self.red_indices: List[str] = []
+        # The data streams that exist, with their indices.
+        self.present_streams: Dict[str, List[str]] = {}
+        self.saved: List[str] = []
         self.refusals: List[str] = []
         self.changes: List[str] = []
         self.last_body: Any = None
@@ -50,7 +55,12 @@ class StandIn:
             return {"snapshots": listed} if listed else {}
         if name == "metadata":
             return {"metadata": {"indices": {index: {"state": state} for index, state in self.indices.items()}}}
-        return {"status": self.health, "count": 3, "data_streams": []}
+        streams = [
+            {"name": stream, "indices": [{"index_name": index} for index in indices]}
+            for stream, indices in self.present_streams.items()
+        ]
+        is_red = any(index in self.red_indices for index in self.present_streams.get(name, [name]))
+        return {"status": "red" if is_red else self.health, "count": 3, "data_streams": streams}
 
     def send(self, method: str, target: str, body: Any = None, repeatable: bool = False) -> Answer:
         path = target.split("?")[0]
@@ -58,7 +68,10 @@ class StandIn:
             return Answer(200, json.dumps(self.read(path)))
         self.changes.append(f"{method} {path.replace('/_snapshot/vault/', '')}")
         self.last_body = body
+        if method == "DELETE":
+            self.present_streams.pop(path.rsplit("/", 1)[1], None)
         if method == "PUT":
+            self.saved = body.get("indices", [])
             self.snapshots[path.rsplit("/", 1)[1]] = self.next_states.pop(0) if self.next_states else "SUCCESS"
         if path.endswith("_restore") and self.refusals:
             return Answer(500, json.dumps({"error": {"reason": self.refusals.pop(0)}}))
@@ -159,7 +172,9 @@ class Restores(WithStandIn):
         self.refused("can't be called", "logs-2", "--from=ours-2000", "--as=$0")
         self.refused("has the accounts", ".*", "--from=ours-2000", "--replace")
         self.refused("ours-3000 is PARTIAL", "logs-1", "--from=ours-3000", "--replace")
-        self.restore("logs-1", "--from=ours-2000", "--replace", "--dry-run")
+        self.refused(r"logs-1 \(it is closed\) can't be saved", "logs-1", "--from=ours-2000", "--replace")
+        with waived:
+            self.restore("logs-1", "--from=ours-2000", "--replace", "--dry-run")
         self.assertEqual(self.service.changes, [])
 
     def test_a_replaced_index_is_saved_first_and_opened_again_after_a_refusal(self) -> None:
@@ -173,6 +188,25 @@ class Restores(WithStandIn):
         self.refused("is FAILED", "logs-1", "--from=ours-2000", "--replace")
         self.assertEqual(self.service.changes, ["PUT ours-5000-replaced"])
 
+    def test_a_damaged_data_stream_needs_the_waiver_and_its_intact_indices_are_saved(self) -> None:
+        self.service.streams, self.service.present_streams = ["app"], {"app": [".ds-app-1", ".ds-app-2"]}
+        self.service.red_indices = [".ds-app-1"]
+        words = ["app", "--from=ours-2000", "--replace"]
+        self.refused("app-1 .* can't be saved.*\n.*--waive unsaved=", *words)
+        with waived:
+            self.restore(*words, "--dry-run")
+            self.assertRegex(self.printed.getvalue(), "app-1 would be deleted without.*\n.*app-2 would be saved")
+            self.assertEqual(self.service.changes, [])
+            self.restore(*words)
+        self.assertEqual(self.service.saved, [".ds-app-2"])
+        self.assertEqual(self.service.changes[:2], ["PUT ours-5000-replaced", "DELETE /_data_stream/app"])
+
+    def test_an_intact_data_stream_is_saved_as_a_whole(self) -> None:
+        self.service.streams, self.service.present_streams = ["app"], {"app": [".ds-app-1"]}
+        self.restore("app", "--from=ours-2000", "--replace")
+        self.assertEqual(self.service.saved, ["app"])
+
+    @waived
     def test_an_index_with_other_shards_is_deleted(self) -> None:
         self.service.indices = {"logs-1": "close"}
         self.service.refusals = ["cannot restore index [logs-1] with [1] shards from a snapshot of index [logs-1]"]

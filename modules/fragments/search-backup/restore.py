@@ -1,6 +1,7 @@
 """Lists snapshots, or restores indices and data streams from one and waits until they serve."""
 
 import argparse
+import os
 import re
 import shlex
 import signal
@@ -19,6 +20,13 @@ JOBS = "es_cluster-jobs"
 # Accounts follow from cluster.kdl. Without their index no login works, not even that of this program.
 ACCOUNTS = (".opendistro_security", ".security")
 OTHER_SHARDS = re.compile(r"cannot restore index \[(.+?)\] with \[\d+\] shard")
+WAIVER = '--waive unsaved="reason"'
+# The exit code of es_cluster for a safety rule.
+REFUSED = 7
+
+
+class Unsaved(Failure):
+    """The restore would delete data that it can't save."""
 
 
 def content(snapshot: Described) -> List[str]:
@@ -99,8 +107,14 @@ class Restore:
         self.states = {name: one["state"] for name, one in state.get("metadata", {}).get("indices", {}).items()}
         has_streams = set(self.names) & set(snapshot.get("data_streams", []))
         streams = self.service.get("/_data_stream")["data_streams"] if has_streams else []
-        self.streams = {stream["name"] for stream in streams}
+        self.streams = {stream["name"]: [one["index_name"] for one in stream["indices"]] for stream in streams}
         self.existing = [name for name in self.targets.values() if name in self.states or name in self.streams]
+        # The indices that are replaced and can't be saved, each with the reason.
+        replaced = [index for target in self.existing for index in self.indices_of(target)] if wanted.replace else []
+        self.unsaved = {index: reason for index, reason in zip(replaced, map(self.why_unsaved, replaced)) if reason}
+
+    def indices_of(self, target: str) -> List[str]:
+        return self.streams.get(target, [target])
 
     def check(self) -> None:
         name, state = self.snapshot["snapshot"], self.snapshot["state"]
@@ -121,6 +135,18 @@ class Restore:
         for name, target in self.targets.items():
             verb = "replace" if target in self.existing else "restore"
             print(f"would {verb} {target}" + (f" from {name}" if name != target else ""))
+            for index in self.indices_of(target) if target in self.existing else []:
+                if index in self.unsaved:
+                    print(f"  {index} would be deleted without being saved: {self.unsaved[index]}; that needs {WAIVER}")
+                else:
+                    print(f"  {index} would be saved first")
+
+    def refuse_unsaved(self) -> None:
+        """`esapply restore` sets the variable for the waiver."""
+        if self.unsaved and os.environ.get("ES_CLUSTER_UNSAVED") != "allow":
+            lost = listed_names(f"{index} ({reason})" for index, reason in self.unsaved.items())
+            advice = f"keep both with --prefix restored-, or give up that data: add {WAIVER} to `esapply restore`"
+            raise Unsaved(f"{lost} can't be saved, and would be deleted; nothing was restored", advice)
 
     def run(self) -> None:
         saved_in = self.save_existing()
@@ -151,15 +177,17 @@ class Restore:
 
     def save_existing(self) -> Optional[str]:
         """Returns the name of the snapshot, if anything could be saved."""
-        reasons = {target: self.why_unsaved(target) for target in self.existing}
-        readable = [target for target, reason in reasons.items() if not reason]
+        readable: List[str] = []
+        for target in self.existing:
+            # Of a damaged data stream, the intact indices are saved by their own names.
+            intact = [index for index in self.indices_of(target) if index not in self.unsaved]
+            readable += [target] if intact == self.indices_of(target) else intact
         name = None
         if readable:
             name = self.repository.take({"indices": readable, "include_global_state": False}, REPLACED)
             print(f"saved {listed_names(readable)} in {name}")
-        for target, reason in reasons.items():
-            if reason:
-                print(f"{target} is replaced without being saved: {reason}")
+        for index, reason in self.unsaved.items():
+            print(f"{index} is replaced without being saved: {reason}")
         return name
 
     def make_room(self, closed: List[str]) -> None:
@@ -168,7 +196,7 @@ class Restore:
             if self.states.get(target) == "open":
                 self.service.send("POST", path(target, "_close"))
                 closed.append(target)
-        for target in self.streams.intersection(self.existing):
+        for target in sorted(self.streams.keys() & self.existing):
             self.service.send("DELETE", path("_data_stream", target))
             print(f"deleted the data stream {target}")
 
@@ -248,7 +276,8 @@ def main(wanted: argparse.Namespace) -> None:
     restore.check()
     if wanted.dry_run:
         restore.show()
-    else:
+    restore.refuse_unsaved()
+    if not wanted.dry_run:
         restore.run()
 
 
@@ -257,4 +286,5 @@ if __name__ == "__main__":
     try:
         main(arguments())
     except (Failure, OSError) as error:
-        sys.exit(f"error: {error}")
+        print(f"error: {error}", file=sys.stderr)
+        sys.exit(REFUSED if isinstance(error, Unsaved) else 1)

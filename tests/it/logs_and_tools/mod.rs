@@ -2,5 +2,6 @@
 
 mod large_logs;
 mod logs;
+mod restores;
 mod tools;
 mod yard;

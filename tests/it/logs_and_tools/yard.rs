@@ -79,6 +79,11 @@ impl Yard {
         fs::write(self.folder.path().join("cluster.kdl"), text).unwrap();
     }
 
+    pub fn add_to_module(&self, nodes: &str) {
+        let module = MODULE.replacen("    process", &format!("{nodes}\n    process"), 1);
+        fs::write(self.folder.path().join("modules/app.kdl"), module).unwrap();
+    }
+
     pub fn prefix(&self, host: &str) -> PathBuf {
         self.folder.path().join(host)
     }

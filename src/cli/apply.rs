@@ -6,13 +6,14 @@ use super::destroy;
 use super::error::CliError;
 use super::events;
 use super::exit::Exit;
+use super::failed_change;
 use super::flags::{CommandFlags, Destroy, Rollback, Targets};
 use super::format::PlainFormat;
 use super::last_switched;
 use super::load;
 use super::plan;
 use super::planning::{self, Demands, Planned};
-use super::run_view::{RunView, confirm, exit_of, has_steps};
+use super::run_view::{Replanning, RunView, confirm, exit_of, has_steps};
 use super::saved;
 use super::selection;
 use super::signers;
@@ -141,11 +142,13 @@ impl ApplyCommand {
         // With --canary-only a second plan would choose a second canary.
         let only_once = self.args.saved.is_some() || self.args.run.canary_only;
         let mut plans_left = if only_once { 1 } else { MOST_PLANS };
+        let mut replanning = Replanning::default();
         loop {
             plans_left -= 1;
-            let Some(outcome) = self.plan_and_apply(terminal).await? else {
+            let Some(outcome) = self.plan_and_apply(terminal).await.map_err(|error| replanning.amend(error))? else {
                 return Ok(CommandEnd::NothingToDo(Exit::Done));
             };
+            replanning.run_ended(&outcome, terminal);
             match &outcome.end {
                 RunEnd::Stale { why } if plans_left > 0 => terminal.complain(&format!("{why}: planning again\n")),
                 _ => return Ok(CommandEnd::Applied(exit_of(&outcome))),
@@ -167,7 +170,7 @@ impl ApplyCommand {
         self.show(&planned, provenance.as_ref().map(|(_, made)| made), terminal);
         self.view(&planned, terminal).write_plan_report(&planned.report, &planned.platform)?;
         if !has_steps(&planned.plan)? {
-            return Ok(None);
+            return failed_change::error(&planned.report).map_or(Ok(None), Err);
         }
         let signers = signers::of_plan(&planned.plan, &planned.platform, &load::beside(&args.common.file, "")).await?;
         match self.request {
@@ -229,7 +232,8 @@ impl ApplyCommand {
         let execute = async |options, events, cancel| {
             let (why, signers) = (self.hold_reason.clone(), Some(Arc::clone(&signers)));
             let options = ApplyOptions { why, signers, verify: self.args.plan.verify, ..options };
-            apply(plan, platform, inventory, connections, options, events, cancel).await
+            let run = async |events| apply(plan, platform, inventory, connections, options, events, cancel).await;
+            Box::pin(failed_change::correcting(&planned.report, events, run)).await
         };
         self.view(planned, terminal).run(Some(eta), execute).await
     }

@@ -15,7 +15,8 @@ use std::path::PathBuf;
 #[command(name = "esplan", version)]
 #[command(after_help = "\
 Exit codes: 0 nothing to do (or shown), 1 error, 2 there are changes (with --detailed-exitcode), 3 a host could not be
-observed, 4 unhealthy (status) or a gate does not hold (gates), 7 refused by a safety rule.
+observed, 4 unhealthy (status), a gate does not hold (gates) or a failed change is held (with --detailed-exitcode),
+7 refused by a safety rule.
 
 Examples:
   esplan                               show the differences and the plan
@@ -32,7 +33,7 @@ pub struct Esplan {
     /// Flags of the plan.
     #[command(flatten)]
     pub plan: PlanFlags,
-    /// Exit with 2 when there are changes.
+    /// Exit with 2 when there are changes, and with 4 when only a failed change is left.
     #[arg(long)]
     pub detailed_exitcode: bool,
     /// How to print the plan.
@@ -165,7 +166,8 @@ pub enum EsplanCommand {
 #[command(name = "esapply", version)]
 #[command(after_help = "\
 Exit codes: 0 done or nothing to do, 1 error or not confirmed, 3 a host could not be observed, 4 a gate failed (stopped
-or rolled back), 5 stale plan, 6 locked by another run, 7 refused by a safety rule, 130 interrupted.
+or rolled back) or a failed change is still held, 5 stale plan, 6 locked by another run, 7 refused by a safety rule,
+130 interrupted.
 
 Examples:
   esapply                    show the plan, ask for confirmation, apply it

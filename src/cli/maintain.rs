@@ -5,7 +5,7 @@ use super::exit::Exit;
 use super::flags::{CommandFlags, CommonFlags, duration};
 use super::format::PlainFormat;
 use super::observe::ObservedPlatform;
-use super::run_view::{RunView, confirm, exit_of, has_steps};
+use super::run_view::{Replanning, RunView, confirm, exit_of, has_steps};
 use super::terminal::Terminal;
 use super::world::LiveConnections;
 use super::{current_runs, events, load, planning, selection};
@@ -60,7 +60,8 @@ pub struct MaintainFlags {
 /// Runs `esapply maintain`. With `--format json` the last line is the outcome, also when nothing was begun.
 pub(crate) async fn run(common: &CommonFlags, flags: &MaintainFlags, terminal: &Terminal) -> Result<Exit, CliError> {
     let mut command = MaintainCommand { common, flags, terminal, request: request(flags) };
-    let ended = command.plan_until_done().await;
+    let mut replanning = Replanning::default();
+    let ended = command.plan_until_done(&mut replanning).await.map_err(|error| replanning.amend(error));
     let outcome_printed = matches!(ended, Ok(Some(_)));
     let result = ended.map(|outcome| outcome.as_ref().map_or(Exit::Done, exit_of));
     if flags.how.run.format == PlainFormat::Json && !outcome_printed {
@@ -100,7 +101,7 @@ struct PlannedMaintenance {
 
 impl MaintainCommand<'_> {
     /// `None` when there is nothing to do.
-    async fn plan_until_done(&mut self) -> Result<Option<ApplyOutcome>, CliError> {
+    async fn plan_until_done(&mut self, replanning: &mut Replanning) -> Result<Option<ApplyOutcome>, CliError> {
         let mut plans_left = MOST_PLANS;
         loop {
             plans_left -= 1;
@@ -117,6 +118,7 @@ impl MaintainCommand<'_> {
             }
             self.request.number = Some(maintenance.number);
             let outcome = self.apply(&planned).await;
+            replanning.run_ended(&outcome, self.terminal);
             let why = match &outcome.end {
                 RunEnd::Done if maintenance.is_partial => "the begun turn is finished".to_owned(),
                 RunEnd::Stale { why } if plans_left > 0 => why.clone(),

@@ -16,6 +16,7 @@ pub mod error;
 mod events;
 mod examples;
 pub mod exit;
+mod failed_change;
 pub mod files;
 pub mod flags;
 mod fmt;

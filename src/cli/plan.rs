@@ -38,6 +38,7 @@ pub(crate) async fn show(args: &Esplan, terminal: &Terminal) -> Result<Exit, Cli
         Outcome::Refused => Exit::Refused,
         Outcome::Unobserved => Exit::Unobserved,
         Outcome::Changes if args.detailed_exitcode => Exit::Changes,
+        Outcome::Nothing if args.detailed_exitcode && !planned.report.failed_changes.is_empty() => Exit::Unhealthy,
         Outcome::Changes | Outcome::Nothing => Exit::Done,
     })
 }

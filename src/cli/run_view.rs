@@ -8,10 +8,10 @@ use super::flags::RunFlags;
 use super::format::{self, PlainFormat};
 use super::signals::cancel_on_signals;
 use super::terminal::Terminal;
-use crate::apply::{ApplyOptions, ApplyOutcome, Cancel, Event};
+use crate::apply::{ApplyOptions, ApplyOutcome, Cancel, Event, RunEnd};
 use crate::desired::Platform;
-use crate::inventory::Durations;
-use crate::plan::{Outcome, Plan, PlanReport, Refusal};
+use crate::inventory::{Durations, visible};
+use crate::plan::{Outcome, Plan, PlanReport, Refusal, Warning};
 use crate::progress::{self, Eta, ProgressStyle, RunReport};
 use crate::render::{self, Format, RolePlaces, ShownPlan, TextOptions};
 use std::io::Write;
@@ -40,6 +40,12 @@ impl RunView<'_> {
     pub(super) fn show(&self, text: &str) {
         // Without the plan a refusal would have no reason.
         let silent = self.flags.quiet && self.flags.yes && self.plan.outcome() != Outcome::Refused;
+        if silent {
+            // No later plan repeats this warning.
+            for warning in self.plan.warnings.iter().filter(|one| one.name.as_str() == Warning::UNDECLARED_HOST) {
+                self.terminal.complain(&format!("warning: {} ({})\n", visible(&warning.message), warning.name));
+            }
+        }
         match self.flags.format {
             PlainFormat::Text if silent => {}
             PlainFormat::Text => self.terminal.print(text),
@@ -107,6 +113,36 @@ impl RunView<'_> {
     }
 }
 
+/// Keeps the messages of a command true when it plans again: "nothing was changed" then holds only for its last plan.
+#[derive(Debug, Default)]
+pub(super) struct Replanning {
+    /// Whether an earlier plan of the command was begun. A step that is not done may have changed something, too.
+    has_begun: bool,
+}
+
+impl Replanning {
+    const PARTLY_APPLIED: &str = "the new plan was not applied, but any changes of the plan before it stay";
+
+    /// Adds a note to the executor's last line, if that says that nothing was changed.
+    pub(super) fn run_ended(&mut self, outcome: &ApplyOutcome, terminal: &Terminal) {
+        if !matches!(outcome.end, RunEnd::Refused { .. } | RunEnd::Locked { .. } | RunEnd::Unreachable { .. }) {
+            self.has_begun = true;
+        } else if self.has_begun {
+            terminal.complain(&format!("note: {}\n", Self::PARTLY_APPLIED));
+        }
+    }
+
+    /// Corrects an error that says that nothing was changed.
+    pub(super) fn amend(&self, mut error: CliError) -> CliError {
+        if self.has_begun
+            && let CliError::Plain { message, .. } = &mut error
+        {
+            *message = message.replace("nothing was changed", Self::PARTLY_APPLIED);
+        }
+        error
+    }
+}
+
 /// Whether there is something to apply; an error when the plan can't be applied.
 pub(super) fn has_steps(plan: &Plan) -> Result<bool, CliError> {
     match plan.outcome() {
@@ -166,5 +202,24 @@ pub(super) fn exit_of(outcome: &ApplyOutcome) -> Exit {
         7 => Exit::Refused,
         130 => Exit::Interrupted,
         _ => Exit::Error,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{ApplyOutcome, Exit, Replanning, RunEnd, Terminal, refused};
+    use crate::plan::rehearsal;
+    use crate::plan::tests::world::{example_roles, platform_of};
+
+    #[test]
+    fn the_refusal_of_a_second_plan_does_not_deny_the_changes_of_the_first() {
+        let plan = rehearsal(&platform_of(&example_roles()));
+        let mut replanning = Replanning::default();
+        assert!(replanning.amend(refused(&plan)).render(false).contains("nothing was changed"));
+        let stale = ApplyOutcome::new(RunEnd::Stale { why: "node2 was rebooted".to_owned() }, 3, 9);
+        replanning.run_ended(&stale, &Terminal::new(true, 0));
+        let error = replanning.amend(refused(&plan));
+        assert_eq!(error.exit(), Exit::Refused);
+        assert!(error.render(false).contains("changes of the plan before it stay"), "{error:?}");
     }
 }

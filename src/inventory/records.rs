@@ -1,7 +1,11 @@
 //! Records of runs on a host: who has its lock, holds, and settings to put back.
 
+use super::printable::printable;
 use crate::model::{Digest, InstanceId, Name, ServiceName};
 use serde::{Deserialize, Serialize};
+
+/// Longest reason of a hold in a message, in characters.
+const REASON: usize = 160;
 
 /// The run that has the lock of a host.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -53,6 +57,28 @@ impl Hold {
             HoldKind::Stopped => true,
             HoldKind::RolledBack => self.from.is_none_or(|failed| failed == declared),
         }
+    }
+
+    /// Whether this declared content generation has failed on the instance. Holds of earlier releases do not record their
+    /// cause, and count as an operator's.
+    pub fn has_failed(&self, declared: Digest) -> bool {
+        self.failed && self.from == Some(declared)
+    }
+
+    /// Describes the hold of a failed change.
+    pub fn failure(&self, instance: &InstanceId) -> String {
+        let failed = format!("the declared change of {} failed on {instance}", instance.role);
+        match self.what {
+            HoldKind::RolledBack => format!("{failed}, which is held: {}", printable(&self.why, REASON)),
+            // The reason is that of the stop.
+            HoldKind::Stopped => format!("{failed}, which is stopped and held"),
+        }
+    }
+
+    /// The commands that end the holds of failed changes.
+    pub fn help_after_failure<'a>(instances: impl IntoIterator<Item = &'a InstanceId>) -> String {
+        let roles: Vec<&str> = instances.into_iter().map(|instance| instance.role.as_str()).collect();
+        format!("correct cluster.kdl, or run `esapply release {}` to try again; then run `esapply`", roles.join(" "))
     }
 }
 

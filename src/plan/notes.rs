@@ -1,9 +1,10 @@
 //! What a plan leaves out or puts off.
 
-use super::Note;
 use super::known::Known;
+use super::safety::Safety;
+use super::{Note, Warning};
 use crate::diff::Change;
-use crate::inventory::Observation;
+use crate::inventory::{Hold, Observation};
 use crate::model::{HostName, InstanceId, RoleId, TransportKind};
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
@@ -34,6 +35,23 @@ pub(super) fn notes(known: &Known<'_>) -> Vec<Note> {
     notes.extend(not_selected.map(|facts| Note::NotSelected { instance: facts.id().clone() }));
     notes.extend(after_upgrades(known));
     notes
+}
+
+/// Finds one hold of each selected role whose declared change has failed, and warns of it.
+pub(super) fn failed_changes(known: &Known<'_>, safety: &mut Safety) -> BTreeMap<InstanceId, Hold> {
+    let mut failed = BTreeMap::new();
+    if known.input.options.request.is_some() {
+        return failed;
+    }
+    let mut unreported_roles: BTreeSet<&RoleId> = known.selected().map(|facts| &facts.id().role).collect();
+    for (id, facts) in &known.instances {
+        let Some(hold) = facts.observed.and_then(|observed| observed.held.as_ref()) else { continue };
+        if hold.has_failed(facts.declared.content_generation) && unreported_roles.remove(&id.role) {
+            safety.warn(Warning::FAILED_CHANGE, format!("{}; {}", hold.failure(id), Hold::help_after_failure([id])));
+            failed.insert(id.clone(), hold.clone());
+        }
+    }
+    failed
 }
 
 /// What an operator has to do after the upgrades, once for each service.

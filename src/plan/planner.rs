@@ -25,6 +25,7 @@ pub(super) fn converge(input: &PlanInput<'_>, mut safety: Safety) -> (Plan, Plan
     let first_input = PlanInput { platform: &rounds.first.platform, ..*input };
     let known = Known::at_first(first_input, &rounds.first);
     let mut notes = notes::notes(&known);
+    let failed_changes = notes::failed_changes(&known, &mut safety);
     platform_rules::judge(&known, &mut safety);
     overrides::refuse_protected(&known, &mut safety);
     let fully_up = stop_rules::fully_up(&known);
@@ -65,7 +66,7 @@ pub(super) fn converge(input: &PlanInput<'_>, mut safety: Safety) -> (Plan, Plan
     settings::warn_of_unknown(input, &changes, &mut safety);
     settings::refuse_irreversible(input, &changes, &mut safety);
     let plan = PlanParts { steps, changes, diffs, later }.into_plan(input, safety);
-    (plan, PlanReport { notes, needs, ..PlanReport::default() })
+    (plan, PlanReport { notes, needs, failed_changes, ..PlanReport::default() })
 }
 
 /// Plans one round; returns the services that it completes.

@@ -1,10 +1,11 @@
 //! What a plan leaves out or puts off, and why. It stands beside the plan and is no part of it.
 
-use super::RequirementCheck;
+use super::{RequirementCheck, Warning};
 use crate::desired::OpenPort;
 use crate::inventory::Hold;
 use crate::model::{HostName, InstanceId, ModuleName, Name, ServiceName};
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 
 /// What a plan leaves out or puts off, and what its hosts lack.
 #[derive(Debug, Clone, Default, PartialEq, Serialize)]
@@ -19,6 +20,17 @@ pub struct PlanReport {
     /// to the command that shows the plan.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub open_ports: Vec<OpenPort>,
+    /// One hold of each selected role whose declared change has failed. The plan does not bring these roles to their
+    /// declared state. Empty for a command such as a restart, which does not promise that state.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub failed_changes: BTreeMap<InstanceId, Hold>,
+}
+
+impl Warning {
+    /// A declared change is held because it failed.
+    pub const FAILED_CHANGE: &str = "failed-change";
+    /// A host had roles at the last apply, and is missing from the file.
+    pub const UNDECLARED_HOST: &str = "undeclared-host";
 }
 
 /// One thing that the plan does not do, or does later.

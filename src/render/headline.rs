@@ -2,7 +2,7 @@
 
 use super::words::count;
 use crate::diff::Change;
-use crate::plan::{Plan, Summary};
+use crate::plan::{Plan, Summary, Warning};
 use std::fmt::Write as _;
 
 /// `logs: 3 changes on 3 hosts; 1 to restart, 1 file to write`.
@@ -17,7 +17,10 @@ pub(super) fn headline(plan: &Plan) -> String {
         return line;
     }
     let nothing_to_do = changes == 0 && plan.steps.is_empty();
-    if nothing_to_do {
+    let failed = plan.warnings.iter().filter(|warning| warning.name.as_str() == Warning::FAILED_CHANGE).count();
+    if nothing_to_do && failed > 0 {
+        _ = write!(line, "not as declared, {} held", count(failed, "failed change"));
+    } else if nothing_to_do {
         let held = plan.changes.iter().filter(|change| matches!(change, Change::Held { .. })).count();
         let (hosts, instances) = (count(hosts, "host"), count(instances.saturating_sub(held), "instance"));
         _ = write!(line, "nothing to do, {hosts} and {instances} are as declared");

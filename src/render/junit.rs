@@ -8,9 +8,9 @@ use super::headline::headline;
 use super::shown_plan::ShownPlan;
 use super::words::{count, duration};
 use crate::diff::Change;
-use crate::inventory::printable;
+use crate::inventory::{Hold, printable};
 use crate::model::{HostName, InstanceId};
-use crate::plan::{Action, GateKind, Plan, Refusal, Step, StepKind};
+use crate::plan::{Action, GateKind, Plan, Refusal, Step, StepKind, Warning};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::time::Duration;
@@ -24,8 +24,8 @@ const LINES: usize = 60;
 /// The plan as JUnit XML.
 pub(super) fn junit(shown: &ShownPlan<'_>) -> String {
     let plan = shown.plan;
-    let suites =
-        [("hosts", hosts(shown)), ("services", services(plan)), ("gates", gates(plan)), ("rules", rules(plan))];
+    let services = services(plan).into_iter().chain(failed_changes(shown)).collect();
+    let suites = [("hosts", hosts(shown)), ("services", services), ("gates", gates(plan)), ("rules", rules(plan))];
     report(&headline(plan), plan.cluster.as_str(), &suites)
 }
 
@@ -94,6 +94,16 @@ fn services(plan: &Plan) -> Vec<Case> {
         _ => None,
     };
     plan.changes.iter().filter_map(case).collect()
+}
+
+/// Each role whose declared change is held because it failed.
+fn failed_changes(shown: &ShownPlan<'_>) -> Vec<Case> {
+    let case = |(instance, hold): (&InstanceId, &Hold)| {
+        let (message, help) = (hold.failure(instance), Hold::help_after_failure([instance]));
+        let verdict = CaseResult::Failed { kind: Warning::FAILED_CHANGE.to_owned(), message, help };
+        Case::new(format!("{} is as declared", instance.role), verdict)
+    };
+    shown.report.failed_changes.iter().map(case).collect()
 }
 
 /// Each gate that the plan would wait for.

@@ -125,9 +125,24 @@ fn refused_at_start(lab: &Lab) {
     assert!(failed.text().contains("no-such-directive"), "the service's own reason:\n{}", failed.text());
     assert_eq!(restarted(lab, &before).len(), 1, "only the canary was touched");
     all_answer(lab);
+    stays_failed(lab);
     remove_config(lab, "no-such-directive 1");
     lab.esapply(&[]).expect(0);
     lab.esplan(&["--detailed-exitcode"]).expect(0);
+}
+
+/// A second try of the same pipeline fails too, whether or not it has other work.
+fn stays_failed(lab: &Lab) {
+    fs::create_dir(lab.prefix("node1").join(".tmp-left")).expect("work for the next run");
+    for (plan_code, cases) in [(2, "the run"), (4, "redis is as declared")] {
+        lab.esplan(&["--detailed-exitcode", "--out", "held.json"]).expect(plan_code);
+        let again = lab.esapply(&["held.json", "-q", "--format", "json", "--junit", "held.xml"]).expect(4);
+        assert!(again.stderr.contains("esapply release redis"), "{}", again.text());
+        assert!(again.stdout.contains("\"exit_code\":4"), "{}", again.text());
+        let junit = fs::read_to_string(lab.controller.join("held.xml")).expect("a report");
+        assert!(junit.contains("<failure") && junit.contains(cases), "{junit}");
+    }
+    lab.run("esapply", &["start", "redis", "--yes"]).expect(0);
 }
 
 /// The service runs, and never gives the right answer.

@@ -94,10 +94,10 @@ fn dies_in_the_rollback(lab: &mut Lab, round: usize, moment: &str) {
     lab.move_controller(&format!("controller-rollback-{round}"));
     let next = lab.esapply(&[]);
     println!("killed at {moment}: the next run ends with {}", next.code);
-    assert!([0, 4].contains(&next.code), "{}", next.text());
+    assert_eq!(next.code, 4, "{}", next.text());
     all_answer(lab);
     assert_eq!(restarted(lab, &before).len(), 1, "the others were never touched");
-    let held = lab.esplan(&["--detailed-exitcode"]).expect(0);
+    let held = lab.esplan(&["--detailed-exitcode"]).expect(4);
     assert!(held.stdout.contains("held"), "the report says that it was rolled back:\n{}", held.stdout);
     remove_config(lab, &bad);
     lab.esapply(&[]).expect(0);

@@ -76,7 +76,9 @@ pub(crate) fn describe(common: &CommonFlags, platform: &Platform, read: ReadFile
         commit: None,
     };
     let is_usable = files.contains_key(&origin.file);
-    is_usable.then(|| Description::new(platform.cluster.clone(), meaning, origin, files, left_out))
+    let mut description = Description::new(platform.cluster.clone(), meaning, origin, files, left_out);
+    description.record.set_instances(platform.declared.keys());
+    is_usable.then_some(description)
 }
 
 /// All files that a plan depends on, by absolute path.
@@ -180,7 +182,7 @@ pub(crate) fn add_host_keys(platform: &mut Platform, keys: &str) {
 }
 
 /// The absolute path, without `.` and `..`. Links stay: files are read by the names that the operator uses.
-fn plain(path: &Path) -> PathBuf {
+pub(super) fn plain(path: &Path) -> PathBuf {
     let mut plain = PathBuf::new();
     for part in std::path::absolute(path).unwrap_or_else(|_| path.to_owned()).components() {
         match part {

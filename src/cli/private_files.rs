@@ -25,6 +25,22 @@ pub(super) fn make_folder(folder: &Path) -> Result<(), CliError> {
     std::fs::write(&ignore_file, IGNORE_ALL).map_err(|cause| failure(&ignore_file, &cause))
 }
 
+/// Makes git ignore a file that the operator will add: with its whole folder, unless that has other files.
+pub(super) fn ignore(path: &Path) -> Result<(), CliError> {
+    let Some((folder, name)) = path.parent().zip(path.file_name()) else { return Ok(()) };
+    if make_folder(folder).is_ok() {
+        return Ok(());
+    }
+    let mut pattern = String::from("/");
+    for character in name.to_string_lossy().chars() {
+        pattern.extend("\\*?[ ".contains(character).then_some('\\'));
+        pattern.push(character);
+    }
+    let ignore_file = folder.join(IGNORE_FILE);
+    let opened = std::fs::File::options().create(true).append(true).open(&ignore_file);
+    opened.and_then(|mut file| writeln!(file, "{pattern}")).map_err(|cause| failure(&ignore_file, &cause))
+}
+
 /// Writes a file with the mode 0600, completely or not at all.
 pub(super) fn write(folder: &Path, name: &str, text: &Hidden) -> Result<(), CliError> {
     let path = folder.join(name);

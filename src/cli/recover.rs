@@ -1,9 +1,11 @@
 //! `esplan recover`: a working folder from the description that every host carries.
 
+use super::description::plain;
 use super::error::CliError;
 use super::exit::Exit;
 use super::flags::CommonFlags;
 use super::load::{self, LoadedFiles};
+use super::private_files;
 use super::terminal::Terminal;
 use crate::desired::Description;
 use crate::inventory::printable;
@@ -72,6 +74,7 @@ pub(crate) async fn recover(common: &CommonFlags, flags: &RecoverFlags, terminal
     let chosen = choose(states, flags.choose.as_deref(), terminal)?;
     let folder = written(&flags.out, &chosen.description)?;
     let cluster = cluster_in(common, folder.path(), &chosen.description)?;
+    ignore_secrets(folder.path(), &chosen.description, &cluster)?;
     move_to(folder, &flags.out)?;
     for (host, why) in &silent {
         let why = printable(&why.to_string(), LONGEST);
@@ -79,6 +82,20 @@ pub(crate) async fn recover(common: &CommonFlags, flags: &RecoverFlags, terminal
     }
     terminal.print(&summary(&flags.out, &chosen, &cluster));
     Ok(Exit::Done)
+}
+
+/// Keeps the files of secrets, which the operator adds next, out of git. Writes nothing outside the new folder.
+fn ignore_secrets(folder: &Path, description: &Description, cluster: &Cluster) -> Result<(), CliError> {
+    let folder = plain(folder);
+    let file = folder.join(&description.record.file);
+    for secret in cluster.secrets.values() {
+        let SecretSource::File(path) = &secret.source else { continue };
+        let path = plain(&load::beside(&file, path));
+        if path.parent().is_some_and(|parent| parent.starts_with(&folder)) {
+            private_files::ignore(&path)?;
+        }
+    }
+    Ok(())
 }
 
 /// Refuses a host that carries another platform than the hosts in its description.

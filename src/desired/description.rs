@@ -2,7 +2,7 @@
 //! the platform back.
 
 use super::json_line::json_line;
-use crate::model::{Digest, Name};
+use crate::model::{Digest, HostName, InstanceId, Name};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -53,6 +53,10 @@ pub struct DescriptionRecord {
     /// Files that are left out, because the value of a secret is in them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub left_out: Vec<String>,
+    /// The hosts of each set of roles: `"coord store": "node1 node2"`. It is this compact because every plan reads it from
+    /// every host. Records of earlier releases lack it.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    hosts: BTreeMap<String, String>,
 }
 
 /// A description that only a newer release reads.
@@ -108,6 +112,7 @@ impl Description {
             commit,
             earlier: Vec::new(),
             left_out,
+            hosts: BTreeMap::new(),
         };
         Self { record, files }
     }
@@ -142,6 +147,29 @@ impl DescriptionRecord {
             Ok(RecordHead { format }) if format > FORMAT => Err(NewerDescription { found: format }),
             _ => Ok(serde_json::from_str(text).ok()),
         }
+    }
+
+    /// Records which roles each host has.
+    pub fn set_instances<'a>(&mut self, instances: impl IntoIterator<Item = &'a InstanceId>) {
+        let mut roles_by_host: BTreeMap<&HostName, Vec<&str>> = BTreeMap::new();
+        for id in instances {
+            roles_by_host.entry(&id.host).or_default().push(id.role.as_str());
+        }
+        let mut hosts_by_roles: BTreeMap<String, Vec<&str>> = BTreeMap::new();
+        for (host, roles) in roles_by_host {
+            hosts_by_roles.entry(roles.join(" ")).or_default().push(host.as_str());
+        }
+        self.hosts = hosts_by_roles.into_iter().map(|(roles, hosts)| (roles, hosts.join(" "))).collect();
+    }
+
+    /// The hosts that have roles, with the names of these.
+    pub fn roles_by_host(&self) -> BTreeMap<HostName, Vec<&str>> {
+        let mut found = BTreeMap::new();
+        for (roles, hosts) in &self.hosts {
+            let hosts = hosts.split(' ').filter_map(|host| HostName::new(host).ok());
+            found.extend(hosts.map(|host| (host, roles.split(' ').collect())));
+        }
+        found
     }
 
     /// The content of `about.json`.

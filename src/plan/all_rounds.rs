@@ -44,6 +44,8 @@ impl AllRounds {
         sequence.group(unfinished_destroy::cancel(input));
         sequence.group(provide::packages(input, changes));
         sequence.append(self.staging);
+        let is_described = descriptions::is_staged(input)
+            && sequence.group(descriptions::write(input, changes, sequence.drafts())).is_some();
         sequence.group(provide::kernel(input, changes));
         let obsolete_holds = releases::obsolete(input, changes, self.disturbing.drafts());
         sequence.append(self.disturbing);
@@ -52,7 +54,9 @@ impl AllRounds {
         sequence.group(retired);
         written.extend(hosts);
         sequence.group(removal::purge(input, &self.moved, safety));
-        sequence.group(descriptions::write(input, changes, sequence.drafts()));
+        if !is_described {
+            sequence.group(descriptions::write(input, changes, sequence.drafts()));
+        }
         let collect = |host: HostName| {
             let kind = StepKind::Collect { host: host.clone() };
             StepDraft::new(format!("collect {host}"), kind, vec![Reason::Follows])

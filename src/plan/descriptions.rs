@@ -1,16 +1,61 @@
 //! The platform's description: the files that it is made from, which every host carries. The last one also tells
-//! whether a plan would undo what another operator has applied since.
+//! whether a plan would undo what another operator has applied since, and which hosts were deleted from the file.
 
 use super::safety::Safety;
 use super::sequence::StepDraft;
-use super::{CommitOrder, PlanInput, Reason, Refusal, StepKind, provide};
+use super::{CommitOrder, PlanInput, Reason, Refusal, StepKind, Warning, provide};
 use crate::desired::DescriptionRecord;
 use crate::diff::{Change, has_rollback_hold};
-use crate::model::HostName;
-use std::collections::BTreeSet;
+use crate::model::{HostName, InstanceId};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Compares the files with those that were applied last.
+pub(super) fn judge(input: &PlanInput<'_>, safety: &mut Safety) {
+    refuse_outdated(input, safety);
+    warn_of_undeclared_hosts(input, safety);
+}
+
+/// Names the hosts that had roles at the last apply, and that the file lacks. No plan observes or changes them.
+pub(super) fn warn_of_undeclared_hosts(input: &PlanInput<'_>, safety: &mut Safety) {
+    let Some(applied) = input.inventory.last_applied() else { return };
+    let mut hosts_by_roles: BTreeMap<Vec<&str>, Vec<String>> = BTreeMap::new();
+    for (host, roles) in applied.roles_by_host() {
+        if !input.platform.hosts.contains_key(&host) {
+            hosts_by_roles.entry(roles).or_default().push(host.to_string());
+        }
+    }
+    for (roles, hosts) in hosts_by_roles {
+        let (verb, pronoun) = if hosts.len() == 1 { ("is", "it") } else { ("are", "them") };
+        let (hosts, roles) = (hosts.join(", "), roles.join(", "));
+        let message = format!(
+            "{hosts} {verb} no longer declared, and may still run {roles}; to stop that, keep {pronoun} in `hosts` \
+             without roles for one run of esapply"
+        );
+        safety.warn(Warning::UNDECLARED_HOST, message);
+    }
+}
+
+/// Whether the hosts get the description with their staged files, so that they have it after a failed run. That holds until
+/// a platform has come up. Later the description is written last: after a failure the hosts keep the files that have worked,
+/// and the next plan is compared with these.
+pub(super) fn is_staged(input: &PlanInput<'_>) -> bool {
+    let Some(applied) = input.inventory.last_applied() else { return true };
+    let described = applied.roles_by_host();
+    let has_never_worked = |id: &InstanceId| {
+        let is_described = described.get(&id.host).is_some_and(|roles| roles.contains(&id.role.as_str()));
+        // A host without the description is a replacement, and tells nothing about the first run.
+        let carries_it = input.host(&id.host).is_some_and(|host| host.description.is_some());
+        let has_worked = input
+            .instance(id)
+            .is_some_and(|seen| seen.current.is_some() && (!seen.on_trial || seen.previous.is_some()));
+        is_described && carries_it && !has_worked
+    };
+    let keeps_roles = |host: &HostName| input.platform.hosts.get(host).is_some_and(|host| !host.idle);
+    input.platform.declared.keys().any(has_never_worked) && described.keys().all(keeps_roles)
+}
 
 /// Refuses files that would undo a newer apply. A command that changes nothing declared goes on.
-pub(super) fn judge(input: &PlanInput<'_>, safety: &mut Safety) {
+fn refuse_outdated(input: &PlanInput<'_>, safety: &mut Safety) {
     let Some(declared) = input.platform.description.as_ref().filter(|_| input.options.request.is_none()) else {
         return;
     };
@@ -40,8 +85,7 @@ fn told(applied: &DescriptionRecord) -> String {
 }
 
 /// Writes the description to all hosts when one of them lacks it, or when another operator applies the same files: then all
-/// carry the same bytes, and know who applied last. It comes after the steps in `before`, because it says what was applied
-/// completely; they may also prepare new hosts.
+/// carry the same bytes, and know who applied last. It comes after the steps in `before`, which may prepare new hosts.
 pub(super) fn write<'a>(input: &PlanInput<'_>, changes: &[Change], before: &'a [StepDraft]) -> Vec<StepDraft> {
     let Some(declared) = input.platform.description.as_ref().filter(|_| !has_rollback_hold(changes)) else {
         return Vec::new();
@@ -72,3 +116,6 @@ pub(super) fn write<'a>(input: &PlanInput<'_>, changes: &[Change], before: &'a [
     };
     hosts.into_iter().map(step).collect()
 }
+
+#[cfg(test)]
+mod tests;

@@ -9,7 +9,7 @@ use super::safety::Safety;
 use super::sequence::{Sequence, StepDraft};
 use super::{
     Action, Members, Note, Plan, PlanInput, PlanReport, Reason, Refusal, Roll, StepKind, Wave, WhyStays, backups,
-    platform_rules, roll,
+    descriptions, platform_rules, roll,
 };
 use crate::desired::{DesiredHost, Instance};
 use crate::graph::{self, TierOrder};
@@ -25,6 +25,7 @@ pub(super) fn plan(input: &PlanInput<'_>, purge_data: bool) -> (Plan, PlanReport
         platform_rules::refuse_unobserved(input, host, &mut safety);
     }
     backups::refuse_deletable_folders(input, &mut safety);
+    descriptions::warn_of_undeclared_hosts(input, &mut safety);
     let hosts: Vec<DoomedHost<'_>> =
         input.platform.hosts.values().filter_map(|host| DoomedHost::of(input, host, purge_data)).collect();
     let mut sequence = Sequence::default();

@@ -140,6 +140,29 @@ fn any_host_gives_a_folder_that_plans_the_same() {
 }
 
 #[test]
+fn git_ignores_the_secrets_of_a_recovered_folder() {
+    let sandbox = Sandbox::new();
+    let secrets = r#"secrets { secret "a" "secrets/a" from="file"; secret "b" "b[1]" from="file"; secret "c" "../c" from="file"; }"#;
+    let file = fs::read_to_string(sandbox.path("cluster.kdl")).expect("a file") + secrets;
+    carry(&sandbox.prefix(1), &description("sandbox", "ann@desk", &[("cluster.kdl", &file)]));
+    let did = recover(&sandbox, 1, &[]);
+    assert_eq!(did.code, 0, "{did:?}");
+    let script = "touch secrets/a 'b[1]' && git init -q && git add . && git ls-files";
+    let added = Command::new("sh").args(["-c", script]).current_dir(sandbox.path("again")).output().expect("git");
+    assert_eq!(String::from_utf8_lossy(&added.stdout), ".gitignore\ncluster.kdl\n");
+    assert!(!sandbox.path(".gitignore").exists());
+}
+
+#[test]
+fn a_host_that_was_deleted_from_the_file_is_named() {
+    let (sandbox, carried) = described();
+    let line = carried.record.to_line().replace("\"by\"", r#""hosts":{"queue":"node1 node4"},"by""#);
+    fs::write(sandbox.prefix(3).join("description/current/about.json"), line).expect("written");
+    let did = sandbox.run("esplan", &[]);
+    assert!(did.stdout.contains("warning: node4 is no longer declared, and may still run queue"), "{did:?}");
+}
+
+#[test]
 fn hosts_that_differ_are_named_and_the_operator_chooses() {
     let (sandbox, carried) = described();
     let file = String::from_utf8(carried.files["cluster.kdl"].clone()).expect("text") + "// another\n";

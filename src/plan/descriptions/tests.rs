@@ -1,0 +1,64 @@
+//! When the description is written, and what the last one tells.
+
+use crate::check::check;
+use crate::desired::{Description, DescriptionOrigin, Platform};
+use crate::inventory::Inventory;
+use crate::model::{Digest, OnChange};
+use crate::plan::tests::world::{RoleSpec, at, converged, empty, module, of, platform_of};
+use crate::plan::{Plan, PlanInput, PlanOptions, StepKind, plan};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+const HOSTS: [&str; 3] = ["node1", "node2", "node3"];
+
+fn described(hosts: &[&'static str], text: &str) -> Platform {
+    let mut platform =
+        platform_of(&[RoleSpec::new("app", module("app"), hosts).file("main.conf", text, OnChange::Restart)]);
+    let origin =
+        DescriptionOrigin { file: String::new(), modules: None, by: String::new(), from: String::new(), commit: None };
+    let mut description =
+        Description::new(platform.cluster.clone(), Digest::of(text.as_bytes()), origin, BTreeMap::new(), Vec::new());
+    description.record.set_instances(platform.declared.keys());
+    platform.description = Some(Arc::new(description));
+    platform
+}
+
+/// Hosts that run the first files, and carry their description with all three hosts.
+fn applied(hosts: &[&'static str]) -> Inventory {
+    let mut inventory = converged(&described(hosts, "first"));
+    for host in hosts {
+        at(&mut inventory, host).description = described(&HOSTS, "first").description.map(|one| one.record.clone());
+    }
+    inventory
+}
+
+fn checked(platform: &Platform, inventory: &Inventory) -> Plan {
+    let plan = plan(&PlanInput { platform, inventory, options: &PlanOptions::default() }).0;
+    assert_eq!(check(&plan, platform, inventory), vec![]);
+    plan
+}
+
+fn describes_first(plan: &Plan) -> bool {
+    let described = plan.steps.iter().rposition(|step| matches!(step.kind, StepKind::Describe { .. }));
+    described.expect("a description") < plan.steps.iter().position(|step| step.kind.disturbs()).expect("a start")
+}
+
+#[test]
+fn the_description_comes_before_the_starts_until_the_platform_has_come_up() {
+    let platform = described(&HOSTS, "second");
+    assert!(describes_first(&checked(&platform, &empty(&platform))));
+    let mut inventory = applied(&HOSTS);
+    assert!(!describes_first(&checked(&platform, &inventory)));
+    of(&mut inventory, "app@node1").on_trial = true;
+    assert!(describes_first(&checked(&platform, &inventory)), "the correction of a failed first run");
+}
+
+#[test]
+fn a_deleted_host_is_named_until_a_run_has_reached_its_end() {
+    let mut inventory = applied(&HOSTS[..2]);
+    of(&mut inventory, "app@node1").on_trial = true;
+    let plan = checked(&described(&HOSTS[..2], "second"), &inventory);
+    let says = "node3 is no longer declared, and may still run app;";
+    assert!(plan.warnings.iter().any(|warning| warning.message.starts_with(says)), "{:?}", plan.warnings);
+    assert!(!describes_first(&plan));
+}

@@ -53,8 +53,8 @@ pub struct RestoreFlags {
     /// Replace without confirmation. Only a terminal is asked for one.
     #[arg(long, short = 'y')]
     pub yes: bool,
-    /// Also replace indices that can't be saved first; the reason is recorded.
-    #[arg(long, value_name = "unsaved=REASON", requires = "replace")]
+    /// With --replace, also replace indices that can't be saved first; the reason is recorded.
+    #[arg(long, value_name = "unsaved=REASON")]
     pub waive: Option<String>,
     /// With --replace, wait this long for a host that another run has locked, e.g. 10m.
     #[arg(long, value_name = "DURATION", value_parser = duration, default_value = "0s")]

@@ -34,8 +34,13 @@ impl CaseDrift<'_> {
     /// Gates keep holding, and a setting or fault without an answer is not read.
     async fn with_settings(&self, mut inventory: Inventory) -> Inventory {
         for (name, read) in observe_services(self.platform, &inventory.hosts, self.prober).await {
-            let observed = inventory.services.entry(name).or_default();
+            let observed = inventory.services.entry(name.clone()).or_default();
             (observed.settings, observed.own) = (read.settings, read.own);
+            // A rule of `consequences` decides itself what follows without its answer.
+            let rules = self.platform.services.get(&name).map_or(&[][..], |service| &service.module.consequences);
+            for answers in std::iter::once(&mut observed.settings).chain(observed.own.values_mut()) {
+                answers.retain(|setting, value| value.is_ok() || rules.iter().any(|rule| rule.answer == *setting));
+            }
             observed.faults = read.faults.into_iter().filter(|(_, says)| says.is_ok()).collect();
         }
         // A host without a role runs no supervisor.

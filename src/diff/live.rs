@@ -11,9 +11,14 @@ use serde_json::Value;
 pub(super) fn compare(platform: &Platform, service: &DesiredService, inventory: &Inventory, changes: &mut Vec<Change>) {
     let members: Vec<&Instance> = service.instances.iter().filter_map(|id| platform.declared.get(id)).collect();
     let observed = inventory.services.get(&service.name);
-    if observed.is_none_or(|observed| observed.ready.is_empty() && observed.settings.is_empty()) {
-        changes.extend(before_start(inventory, service, &members));
-    }
+    let is_down = observed.is_none_or(|observed| observed.ready.is_empty() && observed.settings.is_empty());
+    let is_unread = |rule: &LiveSetting| {
+        let not_serving = observed.filter(|observed| !observed.serves());
+        not_serving.and_then(|observed| observed.settings.get(&rule.setting)).is_some_and(Result::is_err)
+    };
+    let not_in_files = service.module.live.iter().filter(|rule| rule.after_rollout && !rule.each);
+    let unknown = not_in_files.filter(|rule| is_down || is_unread(rule));
+    changes.extend(unknown.filter_map(|rule| before_start(inventory, service, &members, rule)));
     let Some(observed) = observed else { return };
     for rule in &service.module.live {
         let mut add = |instance: Option<&Instance>, observed: Option<&Result<Value, String>>, should: Value| {
@@ -45,25 +50,37 @@ pub(super) fn compare(platform: &Platform, service: &DesiredService, inventory: 
     }
 }
 
-/// The settings of a service that is down which its files don't carry. It can't be asked, so they are written in any case.
-fn before_start(inventory: &Inventory, service: &DesiredService, members: &[&Instance]) -> Vec<Change> {
-    let change = |rule: &LiveSetting| {
-        let repair = wanted_by_all(inventory, members, rule)?;
-        let declared_before = |one: &&Instance| {
-            let seen = seen(inventory, one);
-            value_in(one, rule, seen?.current, seen).filter(|value| !value.is_null() && *value != repair)
-        };
-        let observed = members.iter().find_map(declared_before).unwrap_or_default();
-        let (service, setting) = (service.name.clone(), rule.setting.clone());
-        Some(Change::Setting { service, instance: None, setting, observed, repair })
+/// Whether an instance declares a value for the setting, or needs an earlier one removed.
+pub(super) fn is_wanted(
+    platform: &Platform,
+    service: &DesiredService,
+    inventory: &Inventory,
+    rule: &LiveSetting,
+) -> bool {
+    let mut members = service.instances.iter().filter_map(|id| platform.declared.get(id));
+    members.any(|one| wanted(inventory, one, rule).is_some())
+}
+
+/// A setting of a service that does not serve. It can't be asked, so the setting is written in any case.
+fn before_start(
+    inventory: &Inventory,
+    service: &DesiredService,
+    members: &[&Instance],
+    rule: &LiveSetting,
+) -> Option<Change> {
+    let repair = wanted_by_all(inventory, members, rule)?;
+    let declared_before = |one: &&Instance| {
+        let seen = seen(inventory, one);
+        value_in(one, rule, seen?.current, seen).filter(|value| !value.is_null() && *value != repair)
     };
-    service.module.live.iter().filter(|rule| rule.after_rollout && !rule.each).filter_map(change).collect()
+    let observed = members.iter().find_map(declared_before).unwrap_or_default();
+    let (service, setting) = (service.name.clone(), rule.setting.clone());
+    Some(Change::Setting { service, instance: None, setting, observed, repair })
 }
 
 /// What a setting should be that all instances must be able to take. One that can't, after a rollback, removes it.
 fn wanted_after_rollout(inventory: &Inventory, members: &[&Instance], rule: &LiveSetting) -> Option<Value> {
-    let is_stopped = |one: &Instance| hold(inventory, one).is_some_and(|hold| hold.what == HoldKind::Stopped);
-    let running = members.iter().filter(|one| !is_stopped(one));
+    let running = members.iter().filter(|one| !is_stopped(inventory, one));
     let values: Vec<Option<Value>> = running.map(|one| wanted(inventory, one, rule)).collect();
     if values.contains(&Some(Value::Null)) {
         return Some(Value::Null);
@@ -124,6 +141,10 @@ fn value_in(
     let previous = || Some(seen.previous.as_ref().filter(|previous| previous.generation == generation)?.about.as_ref());
     let about = if seen.current == Some(generation) { seen.about.as_ref() } else { previous()? };
     one.earlier_live_value(rule, &About::parse(about?)?)
+}
+
+pub(super) fn is_stopped(inventory: &Inventory, one: &Instance) -> bool {
+    hold(inventory, one).is_some_and(|hold| hold.what == HoldKind::Stopped)
 }
 
 fn hold<'a>(inventory: &'a Inventory, one: &Instance) -> Option<&'a Hold> {

@@ -20,8 +20,8 @@ mod upgrade_rounds;
 pub use ca_rounds::{CaPhase, earlier_trusts};
 pub use overridden::{Override, Protection, SourcePlace};
 pub(crate) use phased_change::{ran_with, recorded_phase};
-pub(crate) use settled::failed_setting_rules;
 pub use settled::overridden;
+pub(crate) use settled::{failed_setting_rules, unread_settings};
 pub use tls::{CertificateFlaw, TlsChanges, TlsDifference};
 pub use upgrade_rounds::{Round, Rounds, rounds};
 

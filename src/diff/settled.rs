@@ -3,9 +3,10 @@
 use super::{Change, Override, live, overrides};
 use crate::desired::{DesiredService, Instance, Platform};
 use crate::expr::ExprError;
-use crate::inventory::Inventory;
+use crate::inventory::{Inventory, ServiceObservation};
 use crate::model::{Name, Repair, Settled};
 use serde_json::{Value, json};
+use std::collections::BTreeMap;
 
 /// Compares one service with what it answered.
 pub(super) fn compare(platform: &Platform, service: &DesiredService, inventory: &Inventory, changes: &mut Vec<Change>) {
@@ -13,13 +14,13 @@ pub(super) fn compare(platform: &Platform, service: &DesiredService, inventory: 
     overrides::compare(platform, service, inventory, changes);
     let observed = inventory.services.get(&service.name);
     let healthy = observed.and_then(|observed| observed.healthy.as_ref());
-    if let Some(verdict) = healthy.filter(|verdict| !verdict.holds()) {
+    if let Some(verdict) = healthy.filter(|verdict| !verdict.holds() && !verdict.is_unanswered()) {
         changes.push(Change::NotHealthy { service: service.name.clone(), says: verdict.says.clone() });
     }
     // Instances that listen elsewhere were asked with their earlier parameters, which may need nothing of a setting.
     let was_asked_as_before = service.instances.iter().any(|id| platform.running_elsewhere.contains_key(id));
     for rule in &service.module.settled {
-        let value = SettledValue::of(service, rule, inventory, changes);
+        let value = SettledValue::of(platform, service, rule, inventory, changes);
         let after_restart = (rule.at_start && was_asked_as_before).then_some(SettledValue::BeforeStart);
         let change = |observed: Value| {
             // A value on which the rule fails is not overwritten; see `failed_setting_rules`.
@@ -47,7 +48,9 @@ pub(crate) fn failed_setting_rules<'a>(
     changes: &[Change],
 ) -> Vec<(&'a Name, ExprError)> {
     let settled = service.module.settled.iter().filter_map(|rule| {
-        let SettledValue::Known(value) = SettledValue::of(service, rule, inventory, changes)? else { return None };
+        let SettledValue::Known(value) = SettledValue::of(platform, service, rule, inventory, changes)? else {
+            return None;
+        };
         Some((&rule.setting, repair(platform, service, rule, &value).err()?))
     });
     let live = service.module.live.iter().filter_map(|rule| {
@@ -57,17 +60,52 @@ pub(crate) fn failed_setting_rules<'a>(
     settled.chain(live).chain(overrides::failed_synonym(platform, service, inventory)).collect()
 }
 
+/// The settings of `settled` and `live` that could not be compared, each with the reason.
+pub(crate) fn unread_settings<'a>(
+    platform: &Platform,
+    service: &'a DesiredService,
+    inventory: &'a Inventory,
+) -> BTreeMap<&'a Name, &'a String> {
+    let Some(observed) = inventory.services.get(&service.name) else { return BTreeMap::new() };
+    let live = service.module.live.iter().filter(|rule| live::is_wanted(platform, service, inventory, rule));
+    let settings = service.module.settled.iter().map(|rule| &rule.setting).chain(live.map(|rule| &rule.setting));
+    let why_unread = |setting: &Name| {
+        let mut answers = std::iter::once(&observed.settings).chain(observed.own.values());
+        answers.find_map(|answers| answers.get(setting)?.as_ref().err())
+    };
+    let unread = settings.filter_map(|setting| Some((setting, why_unread(setting)?)));
+    unread.filter(|(setting, _)| !is_kept_stopped(platform, service, inventory, setting)).collect()
+}
+
+/// Whether the operator has stopped all instances that could tell a setting, such as one tier or a used service.
+fn is_kept_stopped(platform: &Platform, service: &DesiredService, inventory: &Inventory, setting: &Name) -> bool {
+    let Some(probe) = service.module.settings.get(setting).map(|setting| &setting.read.probe) else { return false };
+    let member = service.instances.iter().find_map(|id| platform.declared.get(id));
+    let used = probe.of.as_ref().and_then(|name| member?.used_service(name));
+    let keeper = used.map_or(Some(service), |name| platform.services.get(&name));
+    keeper.is_some_and(|keeper| {
+        let members = keeper.instances.iter().filter_map(|id| platform.declared.get(id));
+        members.filter(|one| one.listens_for(probe)).all(|one| live::is_stopped(inventory, one))
+    })
+}
+
 /// The value that a rule of `settled` judges.
 enum SettledValue {
     /// The service has it, or gets it back from an undo record.
     Known(Value),
-    /// The service is down, and needs the setting when it starts.
+    /// The service is down or has not told the value, and needs the setting when it starts.
     BeforeStart,
 }
 
 impl SettledValue {
     /// `None` when the service has given no value.
-    fn of(service: &DesiredService, rule: &Settled, inventory: &Inventory, changes: &[Change]) -> Option<Self> {
+    fn of(
+        platform: &Platform,
+        service: &DesiredService,
+        rule: &Settled,
+        inventory: &Inventory,
+        changes: &[Change],
+    ) -> Option<Self> {
         // An undo record says which value will be restored; the last record of a setting is restored last.
         let undone = changes.iter().rev().find_map(|change| match change {
             Change::UndoLeft { service: of, setting, value, .. } if *of == service.name && *setting == rule.setting => {
@@ -76,9 +114,13 @@ impl SettledValue {
             _ => None,
         });
         let observed = inventory.services.get(&service.name);
-        let answered = observed.and_then(|observed| observed.settings.get(&rule.setting)?.as_ref().ok());
+        let read = observed.and_then(|observed| observed.settings.get(&rule.setting));
+        let answered = read.and_then(|read| read.as_ref().ok());
         let is_down = observed.is_none_or(|observed| observed.ready.is_empty());
-        let is_needed = (rule.at_start || rule.before_start) && is_down;
+        let is_unread =
+            read.is_some_and(Result::is_err) && !is_kept_stopped(platform, service, inventory, &rule.setting);
+        let serves = observed.is_some_and(ServiceObservation::serves);
+        let is_needed = (is_down || is_unread) && (rule.at_start || (rule.before_start && !serves));
         undone.or(answered).cloned().map(Self::Known).or(is_needed.then_some(Self::BeforeStart))
     }
 

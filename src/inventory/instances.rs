@@ -54,6 +54,8 @@ pub(super) struct HostRecords {
     drained: BTreeSet<String>,
     /// Roles with data and without an instance.
     pub(super) kept: BTreeSet<String>,
+    /// Restarts of processes that keep ending, by role.
+    pub(super) crash_loops: BTreeMap<String, u32>,
     /// Roles that have a folder.
     pub(super) roles: BTreeSet<String>,
     generations: BTreeMap<String, Vec<Digest>>,
@@ -134,6 +136,7 @@ impl HostRecords {
                     let name = Name::new(name).map_err(|_| section.garbage(line))?;
                     self.parts.entry(role).or_default().insert(name, folder.to_owned());
                 }
+                "crashes" => _ = self.crash_loops.insert(role, value.parse().map_err(|_| section.garbage(line))?),
                 "moving" => _ = self.moving.insert(role),
                 "older" if value.starts_with('/') => self.older.entry(role).or_default().push(value.to_owned()),
                 "drained" => _ = self.drained.insert(role),

@@ -144,6 +144,7 @@ has_data() {
 
 # process: prints the process record of $role, and the kernel's information about that process id
 process() {
+    process_stat= process_unit=
     [ -r "run/$role.proc" ] || return 0
     pid=
     while IFS='=' read -r key value; do
@@ -160,12 +161,38 @@ process() {
     line=${line#*)}
     case $line in *')'*) line=${line##*)} ;; esac
     say "kernel $role $line"
-    lives="$lives $role"
+    lives="$lives $role" process_stat=$line
     [ "$systemd" ] || return 0
     # The control group of systemd; other hierarchies have the names of controllers.
     while IFS=: read -r _ name path; do
         case $name in '' | name=systemd) say "group $role $path" ;; esac
+        case ${path##*/} in es_cluster-*:"$role".service) process_unit=${path##*/} ;; esac
     done 2>/dev/null <"/proc/$pid/cgroup"
+}
+
+# crash_loop FIELD…: reports the process of $role, with these fields in /proc, if it is younger than 30 seconds and its
+# supervisor has restarted it three times since es_cluster started it
+crash_loop() {
+    [ $# -ge 20 ] && read -r since_boot _ </proc/uptime && [ $((${since_boot%.*} - ${20} / 100)) -lt 30 ] || return 0
+    restarts=0
+    if [ -n "$process_unit" ]; then
+        # systemd counts them from version 235 on.
+        restarts=$(systemctl show -p NRestarts -- "$process_unit" 2>/dev/null) || :
+        restarts=${restarts#NRestarts=}
+    else
+        : "${supervisor_log=$(tail -n 500 log/supervisord.log 2>/dev/null)}"
+        usual_ifs=$IFS IFS=$nl
+        set -f
+        for event in $supervisor_log; do
+            case $event in
+                *" exited: $role ("*'not expected)') restarts=$((restarts + 1)) ;;
+                *" stopped: $role ("* | "es_cluster starts $role" | *' supervisord started with pid '*) restarts=0 ;;
+            esac
+        done
+        set +f
+        IFS=$usual_ifs
+    fi
+    case $restarts in '' | *[!0-9]* | [012]) ;; *) say "crashes $role $restarts" ;; esac
 }
 
 # instance ROLE DATA-FOLDER PLACED…: prints everything about an instance
@@ -209,6 +236,7 @@ instance() {
         case $1 in /*) say "older $role $1/.es_cluster-before" ;; *) say "older $role $PWD/$1/.es_cluster-before" ;; esac
     fi
     process
+    crash_loop $process_stat
     [ -r "run/$role.held" ] && held="$held $role"
     [ -e "run/$role.drained" ] && say "drained $role"
     seen="$seen $role"

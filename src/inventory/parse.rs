@@ -77,6 +77,7 @@ pub fn parse(answer: &[u8], host: &DesiredHost, instances: &[Arc<Instance>]) -> 
         }
         seen.instances.insert(wanted.id.role.to_string(), observation);
     }
+    seen.facts.crash_loops = std::mem::take(&mut records.crash_loops);
     seen.leftover_data = std::mem::take(&mut records.kept);
     for role in records.roles.clone() {
         if !seen.instances.contains_key(&role) {

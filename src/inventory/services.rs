@@ -30,6 +30,13 @@ pub struct ServiceObservation {
     pub before: BTreeMap<Name, Verdict>,
 }
 
+impl ServiceObservation {
+    /// Whether an instance is known to serve.
+    pub fn serves(&self) -> bool {
+        self.ready.values().any(Verdict::holds)
+    }
+}
+
 /// The result of a gate or a rule that was checked outside a rollout.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GateAnswer {

@@ -51,7 +51,7 @@ pub struct Adoption {
 const COMMON_NAMES: [&str; 7] = ["answers", "body", "kv", "members", "service", "status", "text"];
 
 impl ServiceObservation {
-    /// Whether a hand-started process does not serve. Its failed `ready` means that only if the condition does not
+    /// Whether a hand-started process fails or is silent. Its `ready` counts only if the condition does not
     /// depend on the instance's name or version, and holds for another instance of the service.
     pub fn hangs(&self, module: &Module, id: &InstanceId) -> bool {
         let is_common = |probe: &Probe| {
@@ -59,7 +59,7 @@ impl ServiceObservation {
             let names = expr::expression_names(&until.0);
             names.is_ok_and(|names| names.iter().all(|name| COMMON_NAMES.contains(&name.as_str())))
         };
-        let fails = self.ready.get(id).is_some_and(|verdict| verdict.fails());
+        let fails = self.ready.get(id).is_some_and(|verdict| verdict.fails() || verdict.is_unanswered());
         fails
             && self.ready.values().any(|verdict| verdict.holds())
             && module.ready.as_ref().is_some_and(|gate| gate.probes.iter().all(is_common))

@@ -1,7 +1,7 @@
 //! Refuses to take over a hand-started process that is not as its role declares it.
 
 use super::Refusal;
-use super::facts::{Facts, InstanceState};
+use super::facts::Facts;
 use super::known::Known;
 use super::safety::Safety;
 use crate::inventory::{Adoption, InstanceObservation, OldUnit, printable};
@@ -125,7 +125,7 @@ fn judge_version(facts: &Facts<'_>, seen: &Adoption, safety: &mut Safety) {
 /// A process that does not answer is replaced before any other instance of its service is stopped.
 fn warn_of_silence(known: &Known<'_>, facts: &Facts<'_>, safety: &mut Safety) {
     let is_hand_started = facts.running().is_some_and(|running| running.stranger);
-    if !is_hand_started || facts.state != InstanceState::NotReady {
+    if !is_hand_started || !facts.runs_unready() {
         return;
     }
     let service = known.input.inventory.services.get(&facts.declared.service);

@@ -129,6 +129,9 @@ fn way_out(known: &Known<'_>, down: &[&InstanceId]) -> String {
     if stops_earlier(known, down) {
         return "stop fewer of them".to_owned();
     }
+    if let Some(id) = down.iter().find(|id| known.instances.get(**id).is_some_and(Facts::is_unanswered)) {
+        return format!("{id} does not answer and counts as down: try again, or run `esapply restart {id}` first");
+    }
     let lost = down.iter().find(|id| known.input.host(&id.host).is_none());
     match (lost, down.first()) {
         (Some(id), _) => format!("bring {0} back; if it is lost, give {0} the address of a new machine", id.host),

@@ -21,8 +21,8 @@ pub(super) fn add(input: &PlanInput<'_>, facts: &mut Facts<'_>) {
         // The generation that begins to use the files makes the instance start.
         _ if !difference.is_in_use => facts.level,
         InstanceState::Down => ChangeLevel::Start,
-        InstanceState::Up if reloads(facts.declared, &difference) => ChangeLevel::Reload,
-        InstanceState::Up | InstanceState::NotReady => ChangeLevel::Restart,
+        InstanceState::Up | InstanceState::Unanswered if reloads(facts.declared, &difference) => ChangeLevel::Reload,
+        InstanceState::Up | InstanceState::NotReady | InstanceState::Unanswered => ChangeLevel::Restart,
     };
     facts.keeps_generation = !facts.switch && !facts.on_trial() && facts.level <= ChangeLevel::Wait;
     facts.level = facts.level.max(level);

@@ -116,7 +116,7 @@ fn change_level(input: &PlanInput<'_>, facts: &Facts<'_>, changes: &[&Change]) -
         ChangeLevel::Reload
     } else if facts.switch {
         ChangeLevel::Place
-    } else if facts.state == InstanceState::NotReady || facts.on_trial() || changes.iter().any(is_unmasked) {
+    } else if facts.runs_unready() || facts.on_trial() || changes.iter().any(is_unmasked) {
         ChangeLevel::Wait
     } else {
         ChangeLevel::Nothing
@@ -143,7 +143,7 @@ fn block(facts: &mut Facts<'_>) {
         (_, Some(running)) if running.supervised.is_none() || Some(running.restart_generation) != recorded => {
             ChangeLevel::Restart
         }
-        _ if facts.state == InstanceState::NotReady || facts.on_trial() => ChangeLevel::Wait,
+        _ if facts.runs_unready() || facts.on_trial() => ChangeLevel::Wait,
         _ => ChangeLevel::Nothing,
     };
     facts.target = current.unwrap_or(facts.target);
@@ -211,6 +211,7 @@ fn reasons(declared: &Instance, changes: &[&Change]) -> Vec<Reason> {
             Change::RestartPending { .. } => process.push(Reason::RestartPending),
             Change::NotRunning { .. } => process.push(Reason::NotRunning),
             Change::NotReady { says, .. } => process.push(Reason::NotReady(says.clone())),
+            Change::Unasked { says, .. } => process.push(Reason::Unknown(says.clone())),
             Change::Unsupervised { .. } => process.push(Reason::Unsupervised),
             Change::Stranger { .. } => process.push(Reason::Stranger),
             Change::OtherSupervisor { from, to, .. } => process.push(Reason::OtherSupervisor { from: *from, to: *to }),

@@ -18,6 +18,8 @@ pub(super) enum InstanceState {
     Down,
     /// It runs and does not serve.
     NotReady,
+    /// It runs and does not answer. It may serve, so its stop is judged; for the stops of others it counts as down.
+    Unanswered,
     /// It runs, and no probe says that it does not serve.
     Up,
 }
@@ -36,7 +38,9 @@ impl InstanceState {
         }
         match service.and_then(|service| service.ready.get(&declared.id)) {
             // An instance that can't be probed may well serve, so it is not repaired unless the operator waives that.
-            Some(verdict) if verdict.is_unknown() && !input.options.waives(Refusal::UNASKED) => Self::Up,
+            Some(verdict) if verdict.is_unknown() && !input.options.waives(Refusal::UNASKED) => {
+                if verdict.is_unanswered() { Self::Unanswered } else { Self::Up }
+            }
             Some(verdict) if !verdict.holds() => Self::NotReady,
             _ => Self::Up,
         }
@@ -137,6 +141,15 @@ impl Facts<'_> {
 
     pub(super) fn is_up(&self) -> bool {
         self.state == InstanceState::Up
+    }
+
+    pub(super) fn is_unanswered(&self) -> bool {
+        self.state == InstanceState::Unanswered
+    }
+
+    /// Whether it runs, and was not seen ready.
+    pub(super) fn runs_unready(&self) -> bool {
+        matches!(self.state, InstanceState::NotReady | InstanceState::Unanswered)
     }
 
     pub(super) fn is_down(&self) -> bool {

@@ -3,7 +3,7 @@
 use super::safety::Safety;
 use super::{Action, Plan, PlanInput, Roll, Step, Wave};
 use crate::desired::DesiredService;
-use crate::inventory::{HoldKind, ServiceObservation};
+use crate::inventory::{HoldKind, ServiceObservation, Verdict};
 use crate::model::{FaultRule, Module, Name, ServiceName};
 use std::collections::BTreeSet;
 
@@ -44,7 +44,7 @@ pub(super) fn judge(input: &PlanInput<'_>, fully_up: &BTreeSet<ServiceName>, ste
         for rule in &service.module.faults {
             state.judge_fault(rule, safety);
         }
-        if is_disturbed {
+        if is_disturbed || observed.healthy.as_ref().is_some_and(Verdict::is_unanswered) {
             state.judge_health(safety);
         }
     }
@@ -87,7 +87,11 @@ impl ServiceBeforeRun<'_> {
     fn judge_health(&self, safety: &mut Safety) {
         let Some(says) = self.why_unhealthy() else { return };
         let (service, waiver) = (&self.service.name, health_waiver(&self.service.module));
-        let message = format!("{service} is not healthy now: {says}");
+        let message = if self.observed.healthy.as_ref().is_some_and(Verdict::is_unknown) {
+            format!("the health of {service} is unknown: {says}")
+        } else {
+            format!("{service} is not healthy now: {says}")
+        };
         if self.stops && self.is_waived(&waiver) {
             let message = format!("{message}; its health will be checked only after its last change");
             safety.refuse(waiver.as_str(), message, "remove --waive to have it checked before each stop");

@@ -1,7 +1,7 @@
 //! What a plan relies on at each host. It is compared again just before the host's first step. The plan has a digest of
 //! each fact and its name, so that it can say *what* has changed, and no values.
 
-use super::{Action, Roll, Step};
+use super::{Action, Reason, Roll, Step};
 use crate::desired::Platform;
 use crate::inventory::{
     HostObservation, InstanceObservation, Inventory, Observation, ProcessObservation, SoftwareObservation, printable,
@@ -73,7 +73,7 @@ impl Fingerprint {
     }
 
     /// What has changed on the host, in words. The processes of the `repaired` roles do not matter: they may start and
-    /// end every few seconds, and the plan stops them in any case. Their temporary files do not matter either.
+    /// end every few seconds, and the plan stops or awaits them. Their temporary files do not matter either.
     fn changed(&self, host: &HostObservation, repaired: &BTreeSet<&RoleId>) -> Vec<String> {
         let now = match self.of {
             Reliance::Whole => Self::whole(host),
@@ -236,7 +236,10 @@ impl super::Plan {
             let stops = roll.has(|action| matches!(action, Action::Stop { .. }));
             stops && !roll.has(|action| matches!(action, Action::CheckSafe))
         };
-        let repaired = rolls.filter(is_repaired).map(|roll| &roll.instance.role).collect();
+        let is_broken = |step: &&Step| step.reason.iter().any(|reason| matches!(reason, Reason::NotReady(_)));
+        let broken = self.steps.iter().filter(is_broken).flat_map(|step| step.kind.rolls());
+        let awaited = broken.filter(|roll| roll.instance.host == *name && !roll.stops());
+        let repaired = rolls.filter(is_repaired).chain(awaited).map(|roll| &roll.instance.role).collect();
         Some(self.fingerprints.get(name)?.changed(seen, &repaired))
     }
 

@@ -1,7 +1,7 @@
 //! Voters join or leave a service whose members are listed in files. During the change some members have the old list
 //! and some the new one, and the two groups must never each count as a majority.
 
-use super::facts::{Facts, InstanceState};
+use super::facts::Facts;
 use super::known::Known;
 use super::removal::judge_quorum;
 use super::removed::{self, RemovedInstance};
@@ -74,7 +74,7 @@ fn refuse_second_majority(known: &Known<'_>, service: &DesiredService, voters: &
     let Some(serving) = removed.iter().find(|removed| removed.instance.votes && removed.is_up()) else { return };
     let starts_a_voter = voters.iter().any(|facts| is_brought_up(known, facts));
     // A voter that runs without serving may be waiting for others with the new list.
-    let electors = voters.iter().filter(|facts| is_brought_up(known, facts) || facts.state == InstanceState::NotReady);
+    let electors = voters.iter().filter(|facts| is_brought_up(known, facts) || facts.runs_unready());
     let electors: Vec<String> = electors.map(|facts| facts.id().to_string()).collect();
     if !starts_a_voter || !voters.iter().copied().any(is_member) || electors.len() * 2 <= voters.len() {
         return;

@@ -1,13 +1,15 @@
 //! The rules about the platform as a whole, which do not depend on the order of steps. Missing observations count as
 //! unsafe.
 
+mod unanswered;
+
 use super::known::Known;
 use super::safety::Safety;
 use super::{
     PlanInput, Refusal, Request, adoptions, certificate_rules, data, deletions, descriptions, disks, failed_rules,
     host_rules, membership, removal, request_rules, singleton, unfinished_destroy, unfinished_maintenance, versions,
 };
-use crate::inventory::Observation;
+use crate::inventory::{Doubt, Observation, Truth};
 use crate::model::{HostName, ServiceName};
 use std::collections::BTreeSet;
 
@@ -17,6 +19,7 @@ pub(super) fn judge(known: &Known<'_>, safety: &mut Safety) {
     descriptions::judge(&known.input, safety);
     unobserved_hosts(known, safety);
     unprobed_instances(known, safety);
+    unanswered::judge(known, safety);
     data::judge(known, safety);
     certificate_rules::judge(known, safety);
     disks::judge(known, safety);
@@ -37,6 +40,7 @@ pub(super) fn judge_hold_command(known: &Known<'_>, safety: &mut Safety) {
     unobserved_hosts(known, safety);
     if known.input.options.request == Some(Request::Stop) {
         unprobed_instances(known, safety);
+        unanswered::judge(known, safety);
     }
 }
 
@@ -76,7 +80,7 @@ fn unprobed_instances(known: &Known<'_>, safety: &mut Safety) {
         let Some(running) = facts.running().filter(|running| !running.stranger) else { continue };
         let service = known.input.inventory.services.get(&facts.declared.service);
         let ready = service.and_then(|service| service.ready.get(facts.id()));
-        let Some(verdict) = ready.filter(|verdict| verdict.is_unknown()) else { continue };
+        let Some(verdict) = ready.filter(|verdict| verdict.truth == Truth::Unknown(Doubt::Rejected)) else { continue };
         let changes = running.restart_generation != facts.declared.restart_generation || facts.switch;
         let help = if changes {
             "this plan changes how it is probed: declare the old way too (`previous` of a secret, both CAs in one \

@@ -43,6 +43,8 @@ pub enum Reason {
     NotRunning,
     /// It runs and does not serve.
     NotReady(String),
+    /// It runs, and no probe has shown whether it serves.
+    Unknown(String),
     /// It runs without a supervisor.
     Unsupervised,
     /// It was started by hand, and restarts once to be managed.
@@ -153,7 +155,7 @@ rules! {
     DOWNGRADE = "downgrade";
     /// The declared supervisor can't run on a host.
     SUPERVISOR = "supervisor";
-    /// A running instance can't be probed: it rejects our credentials, or its certificate fails verification.
+    /// A running instance does not answer or rejects our credentials, or a setting can't be read.
     UNASKED = "unasked";
     /// A step needs a privilege that the login user does not have.
     PRIVILEGE = "privilege";

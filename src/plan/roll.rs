@@ -1,6 +1,6 @@
 //! What happens to one instance, in order: the actions of a roll.
 
-use super::facts::{ChangeLevel, Facts, InstanceState};
+use super::facts::{ChangeLevel, Facts};
 use super::{Action, Members, Roll};
 use crate::desired::Instance;
 use crate::inventory::{HoldKind, Running, version_of};
@@ -39,7 +39,7 @@ pub(super) fn roll(facts: &Facts<'_>, members: Members, manner: RollOptions) -> 
         ChangeLevel::Place => {
             hold(facts, &mut actions);
             switch(facts, &mut actions);
-            if facts.state == InstanceState::NotReady {
+            if facts.runs_unready() {
                 actions.push(ready(module));
                 healthy(module, manner, &mut actions);
             }
@@ -114,7 +114,7 @@ fn rollback(facts: &Facts<'_>, manner: RollOptions) -> Option<Digest> {
 
 fn stop(facts: &Facts<'_>, actions: &mut Vec<Action>) {
     // The rules would never allow the stop of a broken instance, and so its repair.
-    if facts.is_up() {
+    if facts.is_up() || facts.is_unanswered() {
         prepare_stop(&facts.declared.module, actions);
     }
     hold(facts, actions);

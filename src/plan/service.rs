@@ -82,7 +82,7 @@ impl<'p, 'a> Service<'p, 'a> {
     /// step to recover, as with a full disk.
     pub(super) fn add_gate_before_deleting(&mut self) {
         let answers = self.known.input.inventory.services.get(&self.declared.name);
-        if answers.and_then(|answers| answers.healthy.as_ref()).is_some_and(|verdict| verdict.holds()) {
+        if answers.and_then(|answers| answers.healthy.as_ref()).is_some_and(|verdict| !verdict.fails()) {
             self.add_healthy_gate();
         }
     }

@@ -11,7 +11,7 @@ use super::service::Service;
 use super::{GateKind, Members, PlanInput, Reason, Request, StepKind, majority};
 use crate::desired::DesiredService;
 use crate::diff::Change;
-use crate::inventory::Observation;
+use crate::inventory::{Observation, ServiceObservation};
 use crate::model::{InstanceId, Name, ServiceName};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
@@ -180,7 +180,7 @@ fn instance_drafts<'c>(
 /// Whether a service is selected, and an instance of it is up.
 pub(super) fn can_be_set(input: &PlanInput<'_>, name: &ServiceName) -> bool {
     let answers = input.inventory.services.get(name);
-    let is_up = answers.is_some_and(|answers| answers.ready.values().any(|verdict| verdict.holds()));
+    let is_up = answers.is_some_and(ServiceObservation::serves);
     let service = input.platform.services.get(name);
     is_up && service.is_some_and(|service| service.instances.iter().any(|id| input.options.selects(id, name)))
 }

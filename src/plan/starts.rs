@@ -9,6 +9,7 @@ use super::sequence::StepDraft;
 use super::service::Service;
 use super::waves::Waves;
 use super::{Members, Note, Reason, Roll, StepKind, Wave};
+use crate::inventory::{Doubt, Truth, Verdict};
 
 /// Instances of one service that do not serve.
 #[derive(Default)]
@@ -96,7 +97,7 @@ impl<'p, 'a> Service<'p, 'a> {
         let (on_trial, waiting): (Vec<_>, Vec<_>) =
             with(|facts| facts.level == ChangeLevel::Wait).partition(|facts| facts.is_up());
         let (doubtful, stuck): (Vec<_>, Vec<_>) =
-            with(|facts| facts.state == InstanceState::NotReady && facts.level >= ChangeLevel::Place)
+            with(|facts| facts.runs_unready() && facts.level >= ChangeLevel::Place)
                 .partition(|facts| self.may_serve(facts));
         self.notes.extend(waiting.iter().copied().map(waited_for));
         let broken = Broken { stopped: with(|facts| facts.level == ChangeLevel::Start).collect(), stuck, waiting };
@@ -106,7 +107,8 @@ impl<'p, 'a> Service<'p, 'a> {
             _ => self.bring_up(&broken, Start { wave: Wave::Repair, manner: self.manner(), reason: None }),
         }
         self.check_on_trial(&on_trial);
-        for batch in doubtful.chunks(self.batch()) {
+        let at_once = if doubtful.iter().copied().any(Facts::is_unanswered) { 1 } else { self.batch() };
+        for batch in doubtful.chunks(at_once) {
             self.repair_batch(batch);
         }
         let restarted: Vec<&Facts<'a>> = work.iter().copied().filter(|facts| facts.is_repaired_by_restart()).collect();
@@ -131,12 +133,14 @@ impl<'p, 'a> Service<'p, 'a> {
     }
 
     /// Whether an instance that is not ready may have clients: it can't be probed, or its service is healthy with it. To
-    /// restart all such instances together could be an outage.
+    /// restart all such instances together could be an outage. The waiver `unasked` takes silent instances for broken: voters
+    /// that hang need each other to get ready.
     fn may_serve(&self, facts: &Facts<'_>) -> bool {
-        self.known.input.inventory.services.get(&self.declared.name).is_some_and(|answers| {
-            answers.ready.get(facts.id()).is_some_and(|verdict| verdict.is_unknown())
-                || answers.healthy.as_ref().is_some_and(|verdict| verdict.holds())
-        })
+        facts.is_unanswered()
+            || self.known.input.inventory.services.get(&self.declared.name).is_some_and(|answers| {
+                answers.ready.get(facts.id()).is_some_and(|verdict| verdict.truth == Truth::Unknown(Doubt::Rejected))
+                    || answers.healthy.as_ref().is_some_and(Verdict::holds)
+            })
     }
 
     /// Starts or corrects all of the instances, waits until each is ready, and then until the service is healthy.
@@ -211,6 +215,7 @@ impl<'p, 'a> Service<'p, 'a> {
 fn waited_for(facts: &Facts<'_>) -> Note {
     let says = facts.reasons.iter().find_map(|reason| match reason {
         Reason::NotReady(says) => Some(says.clone()),
+        Reason::Unknown(says) => Some(format!("its state is unknown: {says}")),
         _ => None,
     });
     Note::WaitedFor { instance: facts.id().clone(), says: says.unwrap_or_default() }

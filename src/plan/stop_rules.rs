@@ -79,6 +79,9 @@ pub(super) fn fully_up(known: &Known<'_>) -> BTreeSet<ServiceName> {
 pub(super) fn judge(input: &PlanInput<'_>, fully_up: &BTreeSet<ServiceName>, steps: &[Step], safety: &mut Safety) {
     faults::judge(input, fully_up, steps, safety);
     let checked_after_restore = checked_after_restore(steps);
+    let rolls = steps.iter().flat_map(|step| step.kind.rolls());
+    let checked_rolls = rolls.filter(|roll| roll.has(|action| matches!(action, Action::CheckSafe)));
+    let checked_by_run: BTreeSet<&InstanceId> = checked_rolls.map(|roll| &roll.instance).collect();
     for id in stopped(steps) {
         let Some(instance) = input.platform.instance(id).filter(|instance| fully_up.contains(&instance.service)) else {
             continue;
@@ -93,7 +96,17 @@ pub(super) fn judge(input: &PlanInput<'_>, fully_up: &BTreeSet<ServiceName>, ste
             let verdict = answers.get(&rule.name).filter(|verdict| !verdict.holds())?;
             Some((rule, verdict))
         });
-        let broken_rules: Vec<_> = broken_rules.collect();
+        let (unanswered, broken_rules): (Vec<_>, Vec<_>) =
+            broken_rules.partition(|(_, verdict)| verdict.is_unanswered());
+        for (rule, verdict) in unanswered {
+            let name = instance.module.rule(rule.name.as_str());
+            let message = format!("{}: the rule {name} got no answer: {}", instance.service, verdict.says);
+            if drain.is_some() || !checked_by_run.contains(id) {
+                safety.refuse(name.as_str(), message, "try again when the service answers");
+            } else if !input.options.waivers.contains_key(&name) {
+                safety.warn(name.as_str(), format!("{message}; each stop waits until it holds"));
+            }
+        }
         // A missing copy may be on its way while data moves, or be held back by a setting that the plan restores first.
         // The run checks all rules again before the stop.
         let awaits_restore = drain.is_none() && checked_after_restore.contains(id);
@@ -169,7 +182,7 @@ pub(super) fn judge_phases(
         let Some((verdict, module)) = verdict.zip(module) else { continue };
         let name = module.rule(rule.as_str());
         let rule = module.phases.iter().find_map(|phases| phases.rule(&phase, &rule));
-        if rule.is_some_and(|rule| rule.passes) {
+        if verdict.is_unanswered() || rule.is_some_and(|rule| rule.passes) {
             let message = format!("{service}: {}; the phase waits until that has passed", verdict.says);
             safety.warn(name.as_str(), message);
         } else {

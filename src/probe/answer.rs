@@ -2,7 +2,7 @@
 
 use super::dial::DialError;
 use crate::expr::SharedValue;
-use crate::inventory::printable;
+use crate::inventory::{Doubt, Truth, printable};
 use crate::model::Parse;
 use serde_json::{Map, Value, json};
 use std::borrow::Cow;
@@ -81,6 +81,11 @@ impl Answer {
     /// Whether the service reports that it can't serve now: a server error, or 429 of one that is overloaded.
     pub(super) fn is_unavailable(&self) -> bool {
         self.headers.is_some() && self.status.is_some_and(|status| status == 429 || status >= 500)
+    }
+
+    /// Whether the shell could not find or execute the program.
+    pub(super) const fn was_not_run(&self) -> bool {
+        self.headers.is_none() && matches!(self.status, Some(126 | 127))
     }
 
     /// Whether it is a success by its status or exit code.
@@ -202,6 +207,23 @@ pub(super) enum AnswerLimit {
 impl ProbeError {
     pub(super) fn lost(cause: io::Error) -> Self {
         Self::Lost(Arc::new(cause))
+    }
+
+    /// What it shows of the instance. Silence, or a failure on the way there, is no evidence against it.
+    pub(super) const fn truth(&self) -> Truth {
+        match self {
+            Self::Unknown(_) => Truth::Unknown(Doubt::Rejected),
+            Self::TooLong(_) | Self::Dial(DialError::TooLong(_) | DialError::Unreachable(_) | DialError::Failed(_)) => {
+                Truth::Unknown(Doubt::Unanswered)
+            }
+            Self::Dial(DialError::Refused | DialError::TooMuch(_))
+            | Self::Expired
+            | Self::Lost(_)
+            | Self::TooLarge(_)
+            | Self::Garbage(_)
+            | Self::Refused(_)
+            | Self::Request(_) => Truth::Fails,
+        }
     }
 
     /// Whether an instance answers that can't be probed.

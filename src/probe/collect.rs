@@ -1,5 +1,6 @@
-//! Observes all services for a plan or `status`: many questions at the same time, and all within one limit.
+//! Observes all services for a plan or `status`.
 
+use super::questioning::Questioning;
 use super::sources::hide_secrets;
 use crate::desired::{DesiredService, Instance, Platform};
 use crate::host::{Question, Services};
@@ -9,11 +10,8 @@ use crate::plan::GateKind;
 use futures::future::join_all;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
-use tokio::sync::Semaphore;
-use tokio::time::{Instant, timeout_at};
 
-/// How long the observation may take, since an operator waits for the plan. A service that answers later counts as one
-/// that does not answer, and may be restarted for that. So the limit is longer than that of most probes.
+/// How long one try of a question may take. That is longer than the limit of most probes.
 pub const LOOK_WITHIN: Duration = Duration::from_secs(10);
 
 /// How many instances that time is for, and how much longer it may take for each further one.
@@ -23,10 +21,6 @@ const PER_INSTANCE: Duration = Duration::from_millis(250);
 /// The upper limit for any number of instances.
 const LONGEST: Duration = Duration::from_secs(30);
 
-/// How many questions are open at the same time. The time of a probe begins with its request; with all of them at once, a
-/// busy machine would answer each one late.
-pub(super) const QUESTIONS: usize = 24;
-
 /// Probes every service that runs: `ready` of each running instance, `healthy` with those as its members, the settings
 /// that `settled`, `live` and `overrides` name, and the lines for `status`. A service that runs nowhere is not probed.
 pub async fn observe_services(
@@ -34,23 +28,17 @@ pub async fn observe_services(
     hosts: &BTreeMap<HostName, Observation<HostObservation>>,
     services: &dyn Services,
 ) -> BTreeMap<ServiceName, ServiceObservation> {
-    // An instance that answers late counts as not serving, so a large platform gets more time.
+    // A question about a service may go to each of its instances, so a large platform gets more time.
     let count = platform.services.values().map(|service| running(platform, service, hosts).len()).sum::<usize>();
     let more = PER_INSTANCE.saturating_mul(u32::try_from(count.saturating_sub(INCLUDED_INSTANCES)).unwrap_or(u32::MAX));
     let within = LOOK_WITHIN.saturating_add(more).min(LONGEST);
-    let deadline = Instant::now() + within;
-    let shared = services.for_one_look();
-    let services = shared.as_deref().unwrap_or(services);
-    let turns = &Semaphore::new(QUESTIONS);
+    let questioning = &Questioning::new(services, within);
     let looks = platform.services.values().map(|service| async move {
         let members = running(platform, service, hosts);
         if members.is_empty() {
             return (service.name.clone(), ServiceObservation::default());
         }
-        (
-            service.name.clone(),
-            ServiceLook { platform, service, services, hosts, within, deadline, turns }.observe(members).await,
-        )
+        (service.name.clone(), ServiceLook { platform, service, hosts, questioning }.observe(members).await)
     });
     join_all(looks).await.into_iter().collect()
 }
@@ -84,11 +72,8 @@ fn version(
 struct ServiceLook<'a> {
     platform: &'a Platform,
     service: &'a DesiredService,
-    services: &'a dyn Services,
     hosts: &'a BTreeMap<HostName, Observation<HostObservation>>,
-    within: Duration,
-    deadline: Instant,
-    turns: &'a Semaphore,
+    questioning: &'a Questioning<'a>,
 }
 
 impl ServiceLook<'_> {
@@ -120,22 +105,21 @@ impl ServiceLook<'_> {
         let pairs = pairs.filter(|(id, setting)| has(id, setting));
         let questions = members.iter().flat_map(|id| self.questions(id, true).map(move |name| (id.clone(), name)));
         let own = join_all(pairs.chain(questions).map(|(id, setting)| async move {
-            let value = self.within(self.services.read_own_setting(&id, setting)).await;
+            let value = self.questioning.until(|services| services.read_own_setting(&id, setting), Result::is_ok).await;
             (id, setting.clone(), value.unwrap_or_else(Err))
         }));
         let ready = join_all(members.clone().into_iter().map(|id| async move {
-            let version = version(self.service, self.hosts, &id);
-            let verdict = self.ask(Question::Serves { instance: id.clone(), version }).await;
+            let verdict = self.serves(&id).await;
             (id, verdict)
         }));
         let questions: BTreeSet<&Name> = members.iter().flat_map(|id| self.questions(id, false)).collect();
         let settings = join_all(shared_settings.into_iter().chain(questions).map(|setting| async move {
-            let value = self.within(self.services.read_setting(name, setting)).await;
+            let value = self.questioning.until(|services| services.read_setting(name, setting), Result::is_ok).await;
             (setting.clone(), value.unwrap_or_else(Err))
         }));
-        let lines = self.within(self.services.status(name));
+        let lines = self.questioning.until(|services| services.status(name), |_| true);
         let (ready, healthy, settings, own, lines, faults) =
-            tokio::join!(ready, self.ask(healthy), settings, own, lines, self.faults());
+            tokio::join!(ready, self.questioning.ask(&healthy), settings, own, lines, self.faults());
         let mut own_by_instance: BTreeMap<InstanceId, BTreeMap<Name, _>> = BTreeMap::new();
         for (id, setting, value) in own {
             own_by_instance.entry(id).or_default().insert(setting, value);
@@ -156,7 +140,8 @@ impl ServiceLook<'_> {
     async fn faults(&self) -> BTreeMap<Name, Result<String, String>> {
         let found = self.service.module.faults.iter().map(|rule| async move {
             let late = |late| Err(format!("the fault `{}` can't be read: {late}", rule.name));
-            let says = self.within(self.services.fault(&self.service.name, &rule.name)).await.unwrap_or_else(late);
+            let read = self.questioning.until(|services| services.fault(&self.service.name, &rule.name), Result::is_ok);
+            let says = read.await.unwrap_or_else(late);
             Some((rule.name.clone(), says.transpose()?))
         });
         join_all(found).await.into_iter().flatten().collect()
@@ -169,18 +154,13 @@ impl ServiceLook<'_> {
         rules.filter(move |rule| instance.is_some_and(|one| one.question_of(rule).is_some())).map(|rule| &rule.answer)
     }
 
-    async fn ask(&self, question: Question) -> Verdict {
-        let verdict = self.within(self.services.ask(&question)).await;
-        verdict.unwrap_or_else(|late| Verdict::no(late))
-    }
-
-    async fn within<T>(&self, work: impl Future<Output = T>) -> Result<T, String> {
-        let late = || format!("no answer within {} s", self.within.as_secs());
-        // Every question ends by the deadline, so the turn comes by then.
-        let _turn = self.turns.acquire().await;
-        if Instant::now() >= self.deadline {
-            return Err(late());
+    /// A process in a crash loop may pass `ready` between two of its ends, and its module may have no such gate.
+    async fn serves(&self, id: &InstanceId) -> Verdict {
+        let host = self.hosts.get(&id.host).and_then(Observation::seen);
+        if let Some(restarts) = host.and_then(|host| host.facts.crash_loops.get(id.role.as_str())) {
+            return Verdict::no(format!("its process keeps ending, {restarts} times so far; see `esplan logs {id}`"));
         }
-        timeout_at(self.deadline, work).await.map_err(|_| late())
+        let version = version(self.service, self.hosts, id);
+        self.questioning.confirm(&Question::Serves { instance: id.clone(), version }).await
     }
 }

@@ -55,7 +55,7 @@ impl AcceptedFaults {
         self.all().insert((service.clone(), fault.clone()), AcceptedFault::Everything);
     }
 
-    /// The verdict of the first fault that blocks a gate. One that can't be read blocks it too.
+    /// The verdict of the first fault that blocks a gate. Without one, a fault that can't be read makes the gate unknown.
     pub(super) async fn blocking(
         &self,
         service: &ServiceName,
@@ -63,11 +63,15 @@ impl AcceptedFaults {
         gate: ServiceGate,
         scope: &ProbeScope<'_>,
     ) -> Option<Verdict> {
+        let mut unread = None;
         for rule in rules {
             let Some(blocked) = rule.blocks.iter().find(|blocked| blocked.gate == gate) else { continue };
             let mut new = match counts(rule, blocked.condition.as_ref(), scope).await {
                 Ok(counts) => counts,
-                Err(why) => return Some(judge::failed(&why)),
+                Err(why) => {
+                    unread.get_or_insert(why);
+                    continue;
+                }
             };
             match self.all().get(&(service.clone(), rule.name.clone())) {
                 Some(AcceptedFault::Everything) => continue,
@@ -78,7 +82,7 @@ impl AcceptedFaults {
                 return Some(judge::failed(&message(rule, &new, 1, scope).await));
             }
         }
-        None
+        unread.map(Verdict::unanswered)
     }
 
     fn all(&self) -> MutexGuard<'_, BTreeMap<(ServiceName, Name), AcceptedFault>> {

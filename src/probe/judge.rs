@@ -2,7 +2,7 @@
 
 use super::clauses::{clauses, comparison};
 use crate::expr::{Context, ExprError, ExprErrorKind};
-use crate::inventory::{Truth, Verdict, printable};
+use crate::inventory::{Doubt, Truth, Verdict, printable};
 use crate::model::{Expr, Probe};
 
 /// Longest line of a verdict, in characters.
@@ -17,6 +17,11 @@ const SIDES: usize = 120;
 /// A verdict that does not hold.
 pub(super) fn failed(says: &str) -> Verdict {
     Verdict::no(printable(says, LINE))
+}
+
+/// A verdict in words that are safe for a terminal.
+pub(super) fn verdict(truth: Truth, says: &str) -> Verdict {
+    Verdict { truth, says: printable(says, LINE) }
 }
 
 /// A verdict that holds.
@@ -88,9 +93,19 @@ impl ProbeAnswer<'_> {
     }
 }
 
-/// Several verdicts as one: holds when each does, otherwise it is the first that does not.
+/// The first of the verdicts that decide whether all hold. A failure decides, whatever is unknown.
+fn worst(verdicts: &[Verdict]) -> Option<&Verdict> {
+    verdicts.iter().min_by_key(|verdict| match verdict.truth {
+        Truth::Fails => 0,
+        Truth::Unknown(Doubt::Rejected) => 1,
+        Truth::Unknown(Doubt::Unanswered) => 2,
+        Truth::Holds => 3,
+    })
+}
+
+/// Several verdicts as one: it fails if one fails, holds if each holds, and is unknown otherwise.
 pub(super) fn all(verdicts: Vec<Verdict>) -> Verdict {
-    if let Some(first) = verdicts.iter().find(|verdict| !verdict.holds()) {
+    if let Some(first) = worst(&verdicts).filter(|verdict| !verdict.holds()) {
         return first.clone();
     }
     let says: Vec<String> = verdicts.into_iter().map(|verdict| verdict.says).collect();
@@ -99,12 +114,9 @@ pub(super) fn all(verdicts: Vec<Verdict>) -> Verdict {
 
 /// The verdicts about several instances as one, in fewer words: the first instance, and how many more are like it.
 pub(super) fn each(verdicts: &[Verdict]) -> Verdict {
-    let missing = verdicts.iter().filter(|verdict| !verdict.holds()).count();
-    let (holds, alike) = if missing == 0 { (true, verdicts.len()) } else { (false, missing) };
-    let first = verdicts.iter().find(|verdict| verdict.holds() == holds);
-    let truth = first.map_or(Truth::Holds, |verdict| verdict.truth);
-    let says = first.map_or("", |verdict| verdict.says.as_str());
-    Verdict { truth, says: printable(&and_more(says, alike), LINE) }
+    let Some(first) = worst(verdicts) else { return holds("") };
+    let alike = verdicts.iter().filter(|other| other.truth == first.truth).count();
+    verdict(first.truth, &and_more(&first.says, alike))
 }
 
 /// A text that stands for `alike` similar ones.

@@ -27,6 +27,7 @@ mod kafka;
 mod known_certificates;
 mod one_answer;
 mod presented;
+mod questioning;
 mod readers;
 mod reply;
 mod request;

@@ -84,7 +84,8 @@ impl<'a> ProbeScope<'a> {
             Ok(reply) => return self.judge_reply(probe, &reply),
             Err(failures) => failures,
         };
-        failures.sort_by_key(|reply| (!reply.is_too_large(), reply.instance.id.clone()));
+        // A silent instance might have given the answer, so it decides before one that is down.
+        failures.sort_by_key(|reply| (!reply.is_too_large(), !reply.is_unknown(), reply.instance.id.clone()));
         if let Some(reply) = failures.iter().find(|reply| reply.outcome.is_ok()) {
             return self.judge_reply(probe, reply);
         }

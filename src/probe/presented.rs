@@ -27,7 +27,10 @@ impl Prober {
             return Err("a case has no certificates".to_owned());
         };
         let client = client_identity(platform, &**dial, ProbedInstance { instance, host }).await;
-        let client = client.map_err(|error| error.to_string())?;
+        let client = match client {
+            Ok(client) => client,
+            Err(error) => return Ok(judge::verdict(error.truth(), &error.to_string())),
+        };
         let client = client.as_ref().map(|client| (client.chain.expose(), &client.key));
         let pem = Pem { ca: "", ca_param: "tls", client, known: Some(BTreeMap::from([(certificate, u64::MAX)])) };
         for ServedPort { address, port } in instance.tls.iter().flat_map(|tls| &tls.served) {
@@ -38,7 +41,7 @@ impl Prober {
             };
             let result = tokio::time::timeout(HANDSHAKE_WITHIN, handshake).await;
             if let Err(error) = result.unwrap_or(Err(ProbeError::TooLong(HANDSHAKE_WITHIN))) {
-                return Ok(judge::failed(&format!("{id}, port {port}: {error}")));
+                return Ok(judge::verdict(error.truth(), &format!("{id}, port {port}: {error}")));
             }
         }
         Ok(judge::holds(&format!("{id} presents its new certificate")))

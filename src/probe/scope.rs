@@ -78,9 +78,7 @@ impl ProbeResult {
 
     /// Without an answer that counts.
     pub(super) fn unanswered(reply: &Reply<'_>, why: &str) -> Self {
-        let unknown = reply.outcome.as_ref().is_err_and(ProbeError::is_unknown);
-        let failed = Self::failed(why);
-        if unknown { Self { verdict: Verdict::rejected(failed.verdict.says), ..failed } } else { failed }
+        Self { verdict: judge::verdict(reply.truth_if_unmet(), why), ..Self::failed(why) }
     }
 }
 
@@ -160,7 +158,7 @@ impl<'a> ProbeScope<'a> {
             (ProbeOn::All, _) => self.judge_all_together(probe).await,
             (ProbeOn::Leader, _) => match self.leader().await {
                 Ok(leader) => self.judge_reply(probe, &self.send(probe, leader).await),
-                Err(why) => ProbeResult::failed(&why),
+                Err(verdict) => ProbeResult { answer_text: verdict.says.clone(), verdict, context: None },
             },
         }
     }
@@ -228,7 +226,11 @@ impl<'a> ProbeScope<'a> {
             long: &long,
             instance: names_instance.then(|| reply.instance.id.to_string()),
         };
-        ProbeResult { verdict: self.source.judged(probe, answer.judge()), context: Some(context), answer_text: long }
+        let mut verdict = self.source.judged(probe, answer.judge());
+        if verdict.fails() {
+            verdict.truth = reply.truth_if_unmet();
+        }
+        ProbeResult { verdict, context: Some(context), answer_text: long }
     }
 
     async fn send_to_all(&self, probe: &Probe) -> Vec<Reply<'a>> {
@@ -252,7 +254,7 @@ impl<'a> ProbeScope<'a> {
         self.members.iter().copied().filter(|member| !self.unhealthy.contains(&member.id)).collect()
     }
 
-    /// Members whose own answer does not hold, or the one that stands for theirs.
+    /// Members whose own answer is known to fail, or the one that stands for theirs.
     pub(super) async fn failing(&self, probe: &Probe) -> BTreeSet<InstanceId> {
         let probed: Vec<_> = self.members.iter().copied().filter(|member| member.is_probed_by(probe)).collect();
         let verdicts = match probe.on {
@@ -264,7 +266,7 @@ impl<'a> ProbeScope<'a> {
         probed
             .iter()
             .zip(verdicts)
-            .filter(|(_, verdict)| !verdict.holds())
+            .filter(|(_, verdict)| verdict.fails())
             .map(|(member, _)| member.id.clone())
             .collect()
     }
@@ -286,9 +288,9 @@ impl<'a> ProbeScope<'a> {
         let Some(first) = replies.first() else {
             return ProbeResult::failed(NO_INSTANCE);
         };
-        let failure = replies.iter().find(|reply| !reply.is_success());
+        let failure = replies.iter().filter(|reply| !reply.is_success()).min_by_key(|reply| reply.is_unknown());
         if let Some(reply) = failure.filter(|_| self.needs_success) {
-            return ProbeResult::failed(&reply.long());
+            return ProbeResult::unanswered(reply, &reply.long());
         }
         let entry = |reply: &Reply<'_>| entry(&reply.instance.id.to_string(), &reply.outcome);
         let entries = SharedValue::list(replies.iter().map(entry));
@@ -306,7 +308,12 @@ impl<'a> ProbeScope<'a> {
             long: &long,
             instance: None,
         };
-        let verdict = self.source.judged(probe, answer.judge());
+        let mut verdict = self.source.judged(probe, answer.judge());
+        // An expression might hold with an answer that is missing.
+        let deciding = if probe.until.is_some() { replies.iter().find(|reply| reply.is_unknown()) } else { failure };
+        if let Some(reply) = deciding.filter(|_| verdict.fails()) {
+            verdict.truth = reply.truth_if_unmet();
+        }
         let is_answered = replies.iter().any(|reply| reply.outcome.is_ok());
         ProbeResult { verdict, context: is_answered.then_some(context), answer_text: long }
     }
@@ -316,33 +323,38 @@ impl<'a> ProbeScope<'a> {
     pub(super) async fn leads(&self, subject: &Instance) -> Verdict {
         let mut verdict = judge::failed("the module has no `last`");
         for probe in subject.module.rolling.last.iter().filter(|probe| self.has_member_for(probe)) {
-            verdict = self.verdict(probe).await;
-            if verdict.holds() {
-                break;
+            let next = self.verdict(probe).await;
+            if next.holds() {
+                return next;
+            }
+            if !verdict.is_unknown() {
+                verdict = next;
             }
         }
         verdict
     }
 
     /// The first member for which the module's `last` holds.
-    async fn leader(&self) -> Result<&'a Instance, String> {
+    async fn leader(&self) -> Result<&'a Instance, Verdict> {
         let module = self.members.first().map(|member| &member.module);
         let last = module.map_or(&[][..], |module| &module.rolling.last);
         if last.is_empty() {
-            return Err("the module has no `last`, which would tell the leader".to_owned());
+            return Err(judge::failed("the module has no `last`, which would tell the leader"));
         }
         if last.iter().any(|probe| probe.on == ProbeOn::Leader) {
-            return Err("the module's `last` is a probe of the leader, which it has to find".to_owned());
+            return Err(judge::failed("the module's `last` is a probe of the leader, which it has to find"));
         }
-        let mut why = String::new();
+        let mut deciding = judge::failed("");
         for member in &self.members {
             let verdict = self.goes_last(member).await;
             if verdict.holds() {
                 return Ok(member);
             }
-            why = verdict.says;
+            if !deciding.is_unknown() {
+                deciding = verdict;
+            }
         }
-        Err(format!("no instance is known to lead: {why}"))
+        Err(judge::verdict(deciding.truth, &format!("no instance is known to lead: {}", deciding.says)))
     }
 
     fn goes_last<'b>(&'b self, member: &'b Instance) -> BoxFuture<'b, Verdict> {

@@ -270,7 +270,7 @@ impl Services for Prober {
         let Ok(declared) = self.service(service) else { return BTreeSet::new() };
         let Some(gate) = &declared.module.healthy else {
             let ready = futures::future::join_all(members.iter().map(|id| self.ready(id))).await;
-            let fails = |ready: &Result<Verdict, String>| !ready.as_ref().is_ok_and(|verdict| verdict.holds());
+            let fails = |ready: &Result<Verdict, String>| ready.as_ref().is_ok_and(Verdict::fails);
             return members.iter().zip(ready).filter(|(_, ready)| fails(ready)).map(|(id, _)| id.clone()).collect();
         };
         let scope = ProbeScope { expects_members: true, ..self.scope(self.instances_now(members), None) };

@@ -1,5 +1,6 @@
 //! Checks the rules of `safe-to-stop` and those before a phase, before a plan is shown.
 
+use super::questioning::Questioning;
 use crate::desired::{Instance, Platform};
 use crate::host::{Question, Services};
 use crate::inventory::{Inventory, Observation, ProcessObservation, Verdict};
@@ -7,53 +8,35 @@ use crate::model::{InstanceId, SafetyRule};
 use crate::plan::PhaseRule;
 use futures::future::join_all;
 use std::collections::BTreeSet;
-use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::Semaphore;
-use tokio::time::{Instant, sleep, timeout_at};
+use tokio::time::sleep;
 
-/// How many questions are asked at the same time.
-const AT_ONCE: usize = 16;
-
-/// How long all answers may take: an operator waits for the plan. A rule without an answer stays unknown, and is
-/// checked again before the stop.
+/// How long one try may take. A rule without an answer stays unknown, and is checked again before the stop.
 const WITHIN: Duration = Duration::from_secs(20);
 
-/// The pause before a rule that does not hold is checked again, since a request can get lost.
+/// The pause before a rule that fails is checked again.
 const PAUSE: Duration = Duration::from_millis(500);
 
-/// One check of many rules. A rule often needs the same answer for every instance, so all questions share one look, and
-/// those that are asked again share a second one.
+/// One check of many rules. A rule often needs the same answer for every instance, so the questions share their answers.
+/// Those that fail share newer ones.
 struct RuleCheck<'a> {
-    services: &'a dyn Services,
-    looks: [Option<Arc<dyn Services>>; 2],
-    deadline: Instant,
-    turns: Semaphore,
+    first: Questioning<'a>,
+    after_failure: Questioning<'a>,
 }
 
 impl<'a> RuleCheck<'a> {
     fn new(services: &'a dyn Services) -> Self {
-        let looks = [services.for_one_look(), services.for_one_look()];
-        Self { services, looks, deadline: Instant::now() + WITHIN, turns: Semaphore::new(AT_ONCE) }
+        Self { first: Questioning::new(services, WITHIN), after_failure: Questioning::new(services, WITHIN) }
     }
 
-    /// `None`: there is no answer in time.
-    async fn ask(&self, question: Question) -> Option<Verdict> {
-        let first = self.ask_in(0, &question).await?;
-        if first.holds() {
-            return Some(first);
+    async fn ask(&self, question: Question) -> Verdict {
+        let first = self.first.ask(&question).await;
+        if !first.fails() {
+            return first;
         }
         sleep(PAUSE).await;
-        self.ask_in(1, &question).await
-    }
-
-    async fn ask_in(&self, look: usize, question: &Question) -> Option<Verdict> {
-        let services = self.looks[look].as_deref().unwrap_or(self.services);
-        let _turn = self.turns.acquire().await;
-        if Instant::now() >= self.deadline {
-            return None;
-        }
-        timeout_at(self.deadline, services.ask(question)).await.ok()
+        let second = self.after_failure.ask(&question).await;
+        if second.is_unknown() { first } else { second }
     }
 }
 
@@ -72,7 +55,7 @@ pub async fn check_stop_rules(
         (service, id, rule, check.ask(question).await)
     });
     for (service, id, rule, verdict) in join_all(answers).await {
-        if let (Some(verdict), Some(seen)) = (verdict, inventory.services.get_mut(service)) {
+        if let Some(seen) = inventory.services.get_mut(service) {
             seen.safe.entry(id.clone()).or_default().insert(rule.clone(), verdict);
         }
     }
@@ -92,7 +75,7 @@ pub async fn check_phase_rules(inventory: &mut Inventory, asked: Vec<PhaseRule>,
         (service, rule, check.ask(question).await)
     });
     for (service, rule, verdict) in join_all(asks).await {
-        if let (Some(verdict), Some(seen)) = (verdict, inventory.services.get_mut(&service)) {
+        if let Some(seen) = inventory.services.get_mut(&service) {
             seen.before.insert(rule, verdict);
         }
     }

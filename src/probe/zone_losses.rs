@@ -1,6 +1,7 @@
 //! Asks the safety rules of each service about the loss of each zone, for `esplan status`.
 
-use super::collect::{LOOK_WITHIN, QUESTIONS};
+use super::collect::LOOK_WITHIN;
+use super::questioning::QUESTIONS;
 use crate::desired::Platform;
 use crate::host::{Question, Services};
 use crate::inventory::{ZoneLoss, lasting_rules};

@@ -290,6 +290,12 @@ append() {
     settle "$1"
 }
 
+# note_start ROLE: marks a start in the log of supervisord, which words its own restarts alike. Only the ends after the
+# mark count for a crash loop. A full disk must not prevent the start.
+note_start() {
+    [ ! -f log/supervisord.log ] || [ -L log/supervisord.log ] || echo "es_cluster starts $1" >>log/supervisord.log || :
+}
+
 # reloaded ROLE: records that the running process has the current generation
 reloaded() {
     now=$(readlink "conf/$1/current") || return 0

@@ -45,7 +45,7 @@ impl<T: Transport> RemoteHost<T> {
             calls.add("end_first_start", [role]);
         }
         // A drained instance may get new data as soon as it runs.
-        calls.add("erase", [drained.as_str()]).add("reloaded", [role]).add("entry", [role]);
+        calls.add("erase", [drained.as_str()]).add("reloaded", [role]).add("note_start", [role]).add("entry", [role]);
         let action = format!("starting {role}");
         let supervisor = self.units(&action, &host.prefix, &calls, Vec::new(), SHORT).await?;
         if supervisor.starts_with(SupervisorKind::Systemd.word().as_bytes()) {

@@ -158,7 +158,9 @@ pub(super) fn change_line<'a>(change: &Change, diffs: &Diffs<'a>) -> ChangeLine<
         }
         Change::Unit { path, from, to, .. } => file_outside_prefix(path, *from, *to, "outside the prefix"),
         Change::NotReady { says, .. } => line('!', &format!("does not serve: {}", printable(says, LONGEST))),
-        Change::Unasked { says, .. } => line('!', &format!("can't be probed: {}", printable(says, LONGEST))),
+        Change::Unasked { says, .. } => {
+            line('!', &format!("state unknown, can't be probed: {}", printable(says, LONGEST)))
+        }
         Change::Unproven { .. } => line('!', "changed by a lost run that never saw it healthy"),
         Change::ReloadOwed { .. } => line('!', "reload pending: it has not read its changed files"),
         Change::Certificate { ca, flaw, .. } => {

@@ -140,6 +140,9 @@ fn service_status(platform: &Platform, service: &DesiredService, inventory: &Inv
     let certificates = certificates::statuses(platform, service, inventory);
     let (healthy, verdict) = match observed.and_then(|observed| observed.healthy.as_ref()) {
         _ if certificates::has_expired(&certificates) => (false, "not healthy: a certificate has expired".to_owned()),
+        Some(gate) if gate.is_unknown() => {
+            (false, format!("its health is unknown: {}", printable(&gate.says, LONGEST)))
+        }
         Some(gate) if !gate.holds() => (false, format!("not healthy: {}", printable(&gate.says, LONGEST))),
         None if service.module.healthy.is_some() => (false, "its health is unknown".to_owned()),
         _ if serving < instances.len() => {
@@ -213,7 +216,7 @@ fn instance_status(platform: &Platform, declared: &Instance, inventory: &Invento
     let ready = inventory.services.get(&declared.service).and_then(|service| service.ready.get(id));
     match ready {
         Some(verdict) if !verdict.holds() => {
-            status.state = "not ready";
+            status.state = if verdict.is_unknown() { "unknown" } else { "not ready" };
             status.note = printable(&verdict.says, LONGEST);
         }
         _ if running.supervised.is_none() => status.state = "unsupervised",

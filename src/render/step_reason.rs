@@ -99,6 +99,7 @@ fn sentence(reason: &Reason, settings: &ChangedSettings<'_>) -> Option<String> {
         Reason::Trust => "the CAs that it trusts change".to_owned(),
         Reason::RestartPending => "it still runs an older generation than the one on disk".to_owned(),
         Reason::NotRunning => "it does not run".to_owned(),
+        Reason::Unknown(_) => "its state is unknown".to_owned(),
         Reason::NotReady(_) => "it does not serve".to_owned(),
         Reason::Unsupervised => "it runs without a supervisor".to_owned(),
         Reason::Stranger => "it was started by hand: it restarts once and becomes managed by es_cluster".to_owned(),

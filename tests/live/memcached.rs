@@ -1,6 +1,6 @@
 //! A real cache. Its module was written from the documentation alone (`docs/modules.md`, "A first module").
 
-use crate::lab::{Lab, until};
+use crate::lab::{Lab, signal, until};
 use std::fs;
 use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
@@ -110,4 +110,21 @@ fn full(lab: &Lab) {
         say(lab, 2, "version").is_ok_and(|answer| answer.starts_with("VERSION"))
     });
     lab.esplan(&["status"]).expect(0);
+}
+
+#[test]
+#[ignore = "waits for the time limits of probes"]
+fn paused_instances_are_unknown_and_do_not_restart_together() {
+    let lab = Lab::new("paused", &CLUSTER.replace("[1-2]", "[1-3]"));
+    lab.esplan(&["lock"]).expect(0);
+    lab.esapply(&[]).expect(0);
+    lab.edit("32m", "48m");
+    for pid in pids(&lab) {
+        signal(pid, "STOP");
+    }
+    let plan = lab.esplan(&[]).expect(7).text();
+    assert!(plan.contains("the state of memcached@node1, memcached@node2 is unknown"), "{plan}");
+    assert!(!plan.contains("does not serve") && !plan.contains(", together"), "{plan}");
+    let status = lab.esplan(&["status"]).expect(4).text();
+    assert!(status.contains("its health is unknown") && status.contains("memcached@node1  unknown"), "{status}");
 }

@@ -113,3 +113,78 @@ fn a_first_start_never_runs_beside_a_restart() {
     assert!(waits_for(&plan, "rest coord", "start queue@node1"));
     assert!(!waits_for(&plan, "start queue@node1", "start store-lead@node1"));
 }
+
+/// A change of `store-hot`, of which so many instances do not answer.
+fn silent(count: usize) -> (Vec<RoleSpec>, Inventory) {
+    let (roles, _) = stuck(false);
+    let mut before = converged(&platform_of(&example_roles()));
+    let answers = before.services.get_mut(&service("store")).expect("store");
+    answers.ready.extend(STUCK[..count].iter().map(|instance| (id(instance), Verdict::unanswered("late"))));
+    answers.healthy = Some(Verdict::unanswered("late"));
+    (roles, before)
+}
+
+#[test]
+fn silent_instances_restart_together_only_with_a_waiver() {
+    let (roles, before) = silent(3);
+    let (plan, ..) = checked(&roles, &before, &free());
+    assert_eq!(names(&plan), [Refusal::UNASKED]);
+    assert!(!restart_together(&plan));
+    let waivers = BTreeMap::from([(name(Refusal::UNASKED), "they hang".to_owned())]);
+    let (plan, ..) = checked(&roles, &before, &PlanOptions { waivers, ..free() });
+    assert!(restart_together(&plan) && plan.refusals[0].waived.is_some());
+}
+
+#[test]
+fn one_silent_instance_restarts_when_it_is_named_and_can_be_spared() {
+    let (roles, before) = silent(1);
+    assert_eq!(names(&checked(&roles, &before, &free()).0), [Refusal::UNASKED]);
+    let named = PlanOptions { only: vec![Target::Instance(id(STUCK[0]))], ..free() };
+    let restart = PlanOptions { request: Some(Request::Restart { since: 0 }), ..named.clone() };
+    let stop = PlanOptions { request: Some(Request::Stop), ..named.clone() };
+    for (roles, options) in [(roles, named), (example_roles(), restart), (example_roles(), stop)] {
+        let (plan, _, text) = checked(&roles, &before, &options);
+        assert_eq!(names(&plan), [""; 0]);
+        let roll = plan.steps.iter().flat_map(|step| step.kind.rolls()).find(|roll| roll.stops()).expect("a stop");
+        assert_eq!(roll.actions[..2], [Action::CheckSafe, Action::BeforeStop], "{text}");
+        assert_eq!(names(&checked(&roles, &silent(2).1, &options).0), [Refusal::UNASKED]);
+    }
+}
+
+#[test]
+fn silent_instances_without_a_change_are_only_awaited() {
+    let (plan, _, text) = checked(&example_roles(), &silent(2).1, &free());
+    assert!(plan.refusals.is_empty() && text.contains("await store-hot@node2") && !text.contains("stop"), "{text}");
+}
+
+#[test]
+fn an_unread_setting_refuses_the_plan_of_a_service_that_serves() {
+    let mut before = converged(&platform_of(&example_roles()));
+    before.services.get_mut(&service("store")).expect("store").settings.insert(name("moves"), Err("late".to_owned()));
+    assert_eq!(names(&checked(&example_roles(), &before, &free()).0), [Refusal::UNASKED]);
+}
+
+#[test]
+fn the_repair_of_a_service_writes_the_settings_that_it_could_not_tell() {
+    let (mut roles, mut before) = stuck(false);
+    for rule in roles.iter_mut().flat_map(|role| &mut role.module.settled) {
+        (rule.at_start, rule.expect) = (true, expr("value == []"));
+    }
+    let answers = before.services.get_mut(&service("store")).expect("store");
+    for verdict in answers.ready.values_mut() {
+        *verdict = Verdict::no("refused");
+    }
+    answers.settings.insert(name("moves"), Err("refused".to_owned()));
+    let (plan, ..) = checked(&roles, &before, &free());
+    assert!(plan.refusals.is_empty() && waits_for(&plan, "store healthy", "repair moves of store"));
+}
+
+#[test]
+fn a_plan_that_awaits_a_crash_loop_is_not_stale_after_the_next_crash() {
+    let mut before = converged(&platform_of(&example_roles()));
+    not_ready(&mut before, "view@node1");
+    let (plan, ..) = checked(&example_roles(), &before, &free());
+    process(&mut before, "view@node1").pid += 1;
+    at(&mut before, "node1").facts.crash_loops.insert("view".to_owned(), 4);
+    assert_eq!(plan.stale(&before), None);
+}

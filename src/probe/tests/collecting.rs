@@ -1,13 +1,13 @@
 //! One look at all services.
 
-use super::support::{expr, id, module, name, platform_of};
+use super::support::{asking, expr, gate, get, http_in_turn, id, module, name, platform_of, service};
 use crate::host::{HookTime, Question, Services};
 use crate::inventory::{
     HostObservation, InstanceObservation, NotObserved, Observation, ProcessObservation, Running, ServiceObservation,
     Verdict,
 };
 use crate::model::{Digest, HostName, InstanceId, Module, Name, Repair, ServiceName, Settled};
-use crate::probe::collect::QUESTIONS;
+use crate::probe::questioning::{LAST_TURN, QUESTIONS};
 use crate::probe::{LOOK_WITHIN, observe_services};
 use async_trait::async_trait;
 use serde_json::{Value, json};
@@ -21,12 +21,17 @@ use tokio::time::Instant;
 struct Noted {
     asked: Mutex<Vec<String>>,
     silent: bool,
+    /// Only the first try of each question hangs.
+    silent_once: bool,
+    delay: Duration,
 }
 
 impl Noted {
     async fn note(&self, what: String) {
+        let is_first = !self.asked.lock().unwrap().contains(&what);
         self.asked.lock().unwrap().push(what);
-        if self.silent {
+        tokio::time::sleep(self.delay).await;
+        if self.silent || (self.silent_once && is_first) {
             std::future::pending::<()>().await;
         }
     }
@@ -109,7 +114,7 @@ fn with_rule() -> Module {
 
 async fn look(noted: &Noted, running: &[usize]) -> ServiceObservation {
     let platform = platform_of(with_rule(), &[1, 2, 3]);
-    observe_services(&platform, &hosts(running), noted).await.remove(&super::support::service()).unwrap()
+    observe_services(&platform, &hosts(running), noted).await.remove(&service()).unwrap()
 }
 
 #[tokio::test]
@@ -139,21 +144,57 @@ async fn each_running_instance_is_probed_once() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn all_questions_to_a_silent_service_share_one_time_limit() {
+async fn a_silent_service_is_unknown_after_two_limits() {
     let noted = Noted { silent: true, ..Noted::default() };
     let begun = Instant::now();
     let seen = look(&noted, &[1, 2]).await;
-    assert!(begun.elapsed() < LOOK_WITHIN + Duration::from_secs(1));
+    assert!(begun.elapsed() < 2 * LOOK_WITHIN + Duration::from_secs(1));
     assert_eq!(seen.ready.len(), 2);
-    assert!(seen.ready.values().chain(seen.healthy.as_ref()).all(|verdict| !verdict.holds()), "{seen:?}");
+    assert!(seen.ready.values().chain(seen.healthy.as_ref()).all(Verdict::is_unanswered), "{seen:?}");
     assert!(seen.settings[&name("allocation")].is_err());
     assert_eq!(seen.lines, ["no answer within 10 s"]);
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_large_service_is_asked_a_few_questions_at_a_time() {
-    let hosts = (1..=2 * QUESTIONS).map(|number| host(number, true)).collect();
-    let silent = Noted { silent: true, ..Noted::default() };
-    observe_services(&platform_of(module(), &[9000; 2 * QUESTIONS]), &hosts, &silent).await;
-    assert_eq!(silent.asked.lock().unwrap().len(), QUESTIONS);
+async fn questions_and_reads_without_an_answer_are_repeated() {
+    let late = Noted { silent_once: true, ..Noted::default() };
+    assert_eq!(look(&late, &[1, 2]).await, look(&Noted::default(), &[1, 2]).await);
+}
+
+async fn ready_of_fleet(noted: &Noted, count: usize) -> Vec<Verdict> {
+    let hosts = (1..=count).map(|number| host(number, true)).collect();
+    let seen = observe_services(&platform_of(module(), &vec![9000; count]), &hosts, noted).await;
+    seen.into_values().flat_map(|service| service.ready.into_values()).collect()
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_time_of_a_question_counts_from_its_turn() {
+    let slow = Noted { delay: Duration::from_secs(9), ..Noted::default() };
+    assert!(ready_of_fleet(&slow, 5 * QUESTIONS).await.iter().all(Verdict::holds));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_large_fleet_that_hangs_is_asked_a_few_at_a_time_and_not_for_ever() {
+    let (silent, begun) = (Noted { silent: true, ..Noted::default() }, Instant::now());
+    assert!(ready_of_fleet(&silent, 10 * QUESTIONS).await.iter().all(Verdict::is_unanswered));
+    assert!(begun.elapsed() < LAST_TURN + LOOK_WITHIN);
+    assert_eq!(silent.asked.lock().unwrap().len(), 2 * QUESTIONS);
+}
+
+#[tokio::test]
+async fn a_second_try_does_not_get_the_shared_answer_of_the_first() {
+    let (port, _) = http_in_turn(&[("503 Busy", ""), ("200 OK", "")]).await;
+    let platform = platform_of(Module { ready: Some(gate([get("status == 200")])), ..module() }, &[port]);
+    let seen = observe_services(&platform, &hosts(&[1]), &asking(platform.clone())).await;
+    assert!(seen[&service()].serves(), "{seen:?}");
+}
+
+#[tokio::test]
+async fn a_process_that_keeps_ending_does_not_serve_whatever_it_answers() {
+    let mut hosts = hosts(&[1, 2]);
+    let Some(Observation::Seen(first)) = hosts.get_mut(&id(1).host) else { panic!("it is observed") };
+    first.facts.crash_loops.insert("store".to_owned(), 3);
+    let seen = observe_services(&platform_of(module(), &[1, 2]), &hosts, &Noted::default()).await;
+    let ready = &seen[&service()].ready;
+    assert!(ready[&id(1)].fails() && ready[&id(2)].holds(), "{ready:?}");
 }

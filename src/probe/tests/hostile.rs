@@ -223,6 +223,7 @@ async fn a_program_is_judged_by_code_and_output() {
     assert!(ready(exec("echo '{{ version }}'; exit 4", "status == 4 and text | trim == version"), 1).await.holds());
     refused_because(&ready(exec("echo it broke >&2; exit 1", ""), 1).await, "answered 1 it broke");
     refused_because(&ready(exec("sleep 60", ""), 1).await, "no answer within 400 ms");
+    assert!(ready(patient(exec("/nonexistent", "")), 1).await.is_unanswered());
     refused_because(&ready(exec("kill -9 $$", ""), 1).await, "answered -1 nothing");
     refused_because(&ready(patient(exec("yes", "")), 1).await, "more than 1048576 bytes");
 }

@@ -216,3 +216,17 @@ async fn an_instance_is_probed_on_the_port_of_its_phase() {
     prober.switched(&id(1), Digest::of(b"phase"));
     assert!(prober.ask(&Question::Ready(id(1))).await.holds());
 }
+
+#[tokio::test]
+async fn silence_is_unknown_and_only_evidence_fails() {
+    let silent = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let ports = [silent.local_addr().unwrap().port(), closed().await, http("200 OK", "").await];
+    let judged = async |to, until, members: &[usize]| ask(healthy([on(to, get(until))]), &ports, members).await;
+    assert!(judged(ProbeOn::Each, "", &[1, 3]).await.is_unanswered());
+    assert!(judged(ProbeOn::Each, "", &[1, 2]).await.fails());
+    assert!(judged(ProbeOn::Any, "", &[1, 2]).await.is_unanswered());
+    assert!(judged(ProbeOn::All, "", &[1, 2]).await.fails());
+    assert!(judged(ProbeOn::All, "answers[0].status == 200", &[1, 3]).await.is_unanswered());
+    let services = prober(healthy([on(ProbeOn::Each, get(""))]), &ports);
+    assert_eq!(services.unhealthy(&service(), &[id(1), id(2), id(3)]).await, [id(2)].into());
+}

@@ -308,3 +308,19 @@ async fn the_correction_of_a_failed_first_start_is_a_first_start_without_a_way_b
     assert!(!flag.exists());
     lab.stop(&good).await.expect("stopped");
 }
+
+#[tokio::test]
+async fn three_restarts_by_the_supervisor_are_a_crash_loop_until_the_next_start() {
+    let lab = Lab::new("crashes");
+    let one = lab.instance("one", "echo started\nexec sleep 600", Vec::new());
+    bring_up(&lab, &one).await;
+    for starts in 2..=4 {
+        assert!(lab.observe(&[&one]).await.facts.crash_loops.is_empty());
+        let pid = running(&lab, &one).await.pid.to_string();
+        assert!(std::process::Command::new("kill").args(["-9", &pid]).status().expect("kill").success());
+        until("the restart", async || console(&lab, "one").matches("started").count() == starts).await;
+    }
+    assert_eq!(lab.observe(&[&one]).await.facts.crash_loops, [("one".to_owned(), 3)].into());
+    lab.start(&one).await.expect("started");
+    assert!(lab.observe(&[&one]).await.facts.crash_loops.is_empty());
+}

@@ -1,0 +1,72 @@
+//! Many questions for one plan: they take turns, each has its own time, and one without an answer is asked again.
+
+use crate::host::{Question, Services};
+use crate::inventory::Verdict;
+use futures::future::BoxFuture;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::sync::Semaphore;
+use tokio::time::{Instant, timeout};
+
+/// How many questions are open at the same time. With all of them at once, a busy machine would answer each one late.
+pub(super) const QUESTIONS: usize = 24;
+
+/// How often a question is asked at most.
+const TRIES: usize = 3;
+
+/// No question gets a turn after this time, however many instances hang: an operator waits for the plan.
+pub(super) const LAST_TURN: Duration = Duration::from_mins(1);
+
+pub(super) struct Questioning<'a> {
+    services: &'a dyn Services,
+    /// A look keeps its failures, too. So the first tries of all questions share one, the second tries another.
+    looks: [Option<Arc<dyn Services>>; TRIES],
+    /// The limit of one try, from its turn.
+    within: Duration,
+    last_turn: Instant,
+    turns: Semaphore,
+}
+
+impl<'a> Questioning<'a> {
+    pub(super) fn new(services: &'a dyn Services, within: Duration) -> Self {
+        let looks = std::array::from_fn(|_| services.for_one_look());
+        Self { services, looks, within, last_turn: Instant::now() + LAST_TURN, turns: Semaphore::new(QUESTIONS) }
+    }
+
+    /// Asks until there is an answer.
+    pub(super) async fn ask(&self, question: &Question) -> Verdict {
+        let verdict = self.until(|services| services.ask(question), |verdict| !verdict.is_unanswered()).await;
+        verdict.unwrap_or_else(Verdict::unanswered)
+    }
+
+    /// Asks again after a failure, too: a tunnel that breaks looks like an instance that closes the connection.
+    pub(super) async fn confirm(&self, question: &Question) -> Verdict {
+        let is_final = |verdict: &Verdict| !verdict.is_unanswered() && !verdict.fails();
+        self.until(|services| services.ask(question), is_final).await.unwrap_or_else(Verdict::unanswered)
+    }
+
+    /// The first final answer, or else the result of the last try. `Err` says why that had no answer.
+    pub(super) async fn until<'s, T>(
+        &'s self,
+        request: impl Fn(&'s dyn Services) -> BoxFuture<'s, T>,
+        is_final: impl Fn(&T) -> bool,
+    ) -> Result<T, String> {
+        let mut result = Err(format!("not asked: other questions took more than {} s", LAST_TURN.as_secs()));
+        let mut spent = Duration::ZERO;
+        for look in &self.looks {
+            let _turn = self.turns.acquire().await;
+            let began = Instant::now();
+            if began >= self.last_turn {
+                break;
+            }
+            let answer = timeout(self.within, request(look.as_deref().unwrap_or(self.services))).await;
+            result = answer.map_err(|_| format!("no answer within {} s", self.within.as_secs()));
+            spent += began.elapsed();
+            // Only a question that fails before its limit gets all tries.
+            if result.as_ref().is_ok_and(&is_final) || spent >= 2 * self.within {
+                break;
+            }
+        }
+        result
+    }
+}

@@ -93,7 +93,8 @@ fn a_service_that_has_given_no_value_is_no_failure() {
     assert_eq!(planned(&platform, &down, &PlanOptions::default()).refusals, []);
     let mut unread = converged(&platform);
     unread.services.values_mut().next().expect("a service").settings.insert(name("limit"), Err("timeout".to_owned()));
-    assert_eq!(planned(&platform, &unread, &PlanOptions::default()).refusals, []);
+    let refusals = planned(&platform, &unread, &PlanOptions::default()).refusals;
+    assert_eq!(refusals.iter().map(|refusal| refusal.name.as_str()).collect::<Vec<_>>(), ["unasked"]);
 }
 
 #[test]

@@ -25,8 +25,13 @@ pub(super) fn collect<'a>(
         (declared.id.clone(), facts(input, declared, changes, round))
     };
     let mut all: BTreeMap<InstanceId, Facts<'a>> = input.platform.declared.values().map(facts_of).collect();
+    // The stop of a failed canary must not free its change for the others.
+    let blocks_role = |facts: &&Facts<'_>| {
+        let hold = facts.observed.and_then(|observed| observed.held.as_ref());
+        facts.has_failed() || hold.is_some_and(|hold| hold.has_failed(facts.declared.content_generation))
+    };
     let failed_roles: BTreeSet<RoleId> =
-        all.values().filter(|facts| facts.obstacle == Obstacle::Failed).map(|facts| facts.id().role.clone()).collect();
+        all.values().filter(blocks_role).map(|facts| facts.id().role.clone()).collect();
     for facts in all.values_mut() {
         if facts.obstacle == Obstacle::Free && failed_roles.contains(&facts.id().role) {
             block(facts);

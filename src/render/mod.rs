@@ -14,6 +14,7 @@ mod destroy_steps;
 mod disks;
 mod duration;
 mod explain;
+mod failed_changes;
 mod faults;
 pub mod findings;
 mod fold;

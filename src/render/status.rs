@@ -3,6 +3,7 @@
 use super::certificates::{self, CertificateStatus};
 use super::change_line::override_line;
 use super::disks::{DiskStatus, DisksText};
+use super::failed_changes::FailedChange;
 use super::faults::{FaultStatus, fault_statuses};
 use super::heartbeats::HeartbeatStatus;
 use super::jobs::{JobList, JobStatus};
@@ -52,6 +53,9 @@ pub struct Status {
     /// What the loss of each zone would mean. It does not count for health.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub zones: Vec<ZoneStatus>,
+    /// Declared changes that are held because they failed. They do not count for health.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub failed_changes: Vec<FailedChange>,
 }
 
 /// The state of a service.
@@ -125,7 +129,8 @@ pub fn status(platform: &Platform, inventory: &Inventory) -> Status {
     let incomplete_software = platform.incomplete_software().into_iter().cloned().collect();
     let cluster = platform.cluster.to_string();
     let (heartbeats, bad_jobs, zones) = (None, Vec::new(), Vec::new());
-    Status { cluster, healthy, unobserved, services, heartbeats, bad_jobs, incomplete_software, zones }
+    let failed_changes = FailedChange::find(platform, inventory);
+    Status { cluster, healthy, unobserved, services, heartbeats, bad_jobs, incomplete_software, zones, failed_changes }
 }
 
 fn service_status(platform: &Platform, service: &DesiredService, inventory: &Inventory) -> ServiceStatus {
@@ -350,10 +355,8 @@ impl Status {
         for IncompleteSoftware { message, help } in &self.incomplete_software {
             _ = writeln!(text, "{}\n  {help}\n", style.paint(Tone::Changed, message));
         }
-        let verdict = if self.healthy { "everything is healthy".to_owned() } else { self.not_healthy() };
-        let tone = if self.healthy { Tone::Added } else { Tone::Bad };
-        _ = writeln!(text, "{}: {}", self.cluster, style.paint(tone, &verdict));
-        text
+        let not_healthy = (!self.healthy).then(|| self.not_healthy());
+        text + &FailedChange::with_verdict(&self.failed_changes, &self.cluster, not_healthy, style)
     }
 
     fn not_healthy(&self) -> String {

@@ -237,3 +237,14 @@ fn repeating_an_interrupted_stop_restores_changed_settings() {
     let (_, _, text) = checked(&example_roles(), &before, &asking(Request::Stop, &["view@node1"]));
     assert!(!text.contains("undo"), "{text}");
 }
+
+#[test]
+fn a_failed_canary_that_is_stopped_still_blocks_its_role() {
+    let mut roles = example_roles();
+    let mut inventory = converged(&platform_of(&roles));
+    roles[2] = roles[2].clone().file("main.conf", "bad\n", OnChange::Restart);
+    stopped(&mut inventory, "store-hot@node1");
+    let hold = of(&mut inventory, "store-hot@node1").held.as_mut().expect("a hold");
+    (hold.from, hold.failed) = (Some(platform_of(&roles).declared[&id("store-hot@node1")].content_generation), true);
+    assert_eq!(checked(&roles, &inventory, &free()).2, "");
+}

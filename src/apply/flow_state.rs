@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// What a run has found out about the flow.
 #[derive(Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "each is found out by itself")]
 pub(crate) struct FlowState {
     /// The heartbeats of each host since the run began: a range for each series, the present one last.
     pub(super) sent: BTreeMap<HostName, Vec<SentHeartbeats>>,

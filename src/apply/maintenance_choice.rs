@@ -5,6 +5,7 @@ use super::maintained_host::{MaintainedHost, MaintenanceRun};
 use super::maintenance_safety::Scrutiny;
 use super::roll::{Halt, InstanceRoll};
 use crate::host::Question;
+use crate::inventory::Verdict;
 use crate::model::{Batch, HostName};
 use futures::future::join_all;
 use std::collections::BTreeSet;
@@ -70,7 +71,7 @@ async fn first_without_leader<'g, 'l, 'a>(
         let may_lead = rolls_of(group).into_iter().filter(|roll| !roll.instance.module.rolling.last.is_empty());
         let questions: Vec<Question> = may_lead.map(|roll| Question::GoesLast(roll.instance.id.clone())).collect();
         let verdicts = join_all(questions.iter().map(|question| maintenance.run.ask_with_retries(question))).await;
-        if !verdicts.iter().any(|verdict| verdict.holds()) {
+        if !verdicts.iter().any(Verdict::holds) {
             return (group, false);
         }
     }

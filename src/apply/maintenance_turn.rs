@@ -237,7 +237,7 @@ impl<'t, 'a> MaintenanceTurn<'t, 'a> {
                     Action::Hold { what, from, to } => {
                         roll.recorded(action.kind(), roll.hold_for_maintenance(*what, *from, *to)).await
                     }
-                    _ => roll.recorded(action.kind(), roll.perform(action)).await,
+                    _ => roll.recorded(action.kind(), Box::pin(roll.perform(action))).await,
                 };
                 let (step, instance) = (&roll.step.id, Some(&*roll.instance));
                 self.maintenance.or_halt(step, &roll.subject(), Some(action.kind()), instance, done).await?;

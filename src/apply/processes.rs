@@ -17,6 +17,9 @@ use tokio::time::Instant;
 /// How long a process has to run before it counts as steady, where there is a reason to doubt that.
 const STEADY_AFTER: Duration = Duration::from_secs(10);
 
+/// The same for one that the plan has found in a crash loop, and that the run only waits for.
+const RECOVERED_AFTER: Duration = Duration::from_secs(30);
+
 /// How long the end of a run waits for a steady process.
 const STEADY_WITHIN: Duration = Duration::from_mins(1);
 
@@ -52,12 +55,18 @@ impl Run<'_> {
         };
         let new = SeenProcess { identity, since: Instant::now(), restarts: 0 };
         let mut state = self.state();
-        let seen = state.processes.entry(instance.id.clone()).or_insert(new);
+        let (id, is_started) = (&instance.id, state.started.contains(&instance.id));
+        let seen = state.processes.entry(id.clone()).or_insert(new);
         if seen.identity != identity {
             *seen = SeenProcess { restarts: seen.restarts + 1, ..new };
         }
         if seen.restarts > most_restarts {
             return Err(restarted(seen.restarts));
+        }
+        let earlier = self.observed(&id.host).and_then(|host| host.facts.crash_loops.get(id.role.as_str()));
+        if let Some(earlier) = earlier.filter(|_| !is_started) {
+            let has_recovered = seen.since.elapsed() >= RECOVERED_AFTER.min(limit / 2);
+            return Ok(Verdict::known(has_recovered, restarted(earlier.saturating_add(seen.restarts))));
         }
         let is_steady = seen.restarts == 0 || seen.since.elapsed() >= STEADY_AFTER.min(limit / 2);
         Ok(Verdict::known(is_steady, restarted(seen.restarts)))
@@ -70,9 +79,12 @@ impl Run<'_> {
         let has_probe = instance.module.ready.as_ref().is_some_and(|gate| !gate.probes.is_empty());
         let installed = self.inventory.instance(id).filter(|seen| seen.current.is_some());
         let was_down = installed.is_some_and(|seen| !matches!(seen.process, ProcessObservation::Running(_)));
+        let was_looping =
+            self.observed(&id.host).is_some_and(|host| host.facts.crash_loops.contains_key(id.role.as_str()));
+        let needs_time = was_looping || (was_down && !has_probe);
         let is_young = || self.state().processes.get(id).is_some_and(|seen| seen.since.elapsed() < STEADY_AFTER);
         let check = async || {
-            if was_down && !has_probe && is_young() { Err(Unmet::not_yet("it has just started")) } else { Ok(()) }
+            if needs_time && is_young() { Err(Unmet::not_yet("it has just started")) } else { Ok(()) }
         };
         let wait = Wait::new(step, subject.clone(), "running steadily", STEADY_WITHIN);
         self.wait_for(&Wait { process: Some(instance), pauses: EVEN_PAUSES, finishes_check: true, ..wait }, check)

@@ -130,7 +130,7 @@ impl InstanceRoll<'_> {
 
     /// Does one action. `disturbed` says whether the instance counts as disturbed when it fails.
     async fn do_action(&self, action: &Action, disturbed: bool) -> Result<(), Halt> {
-        match self.recorded(action.kind(), self.perform(action)).await {
+        match self.recorded(action.kind(), Box::pin(self.perform(action))).await {
             Ok(()) => Ok(()),
             Err(trouble) => Err(self.action_failed(action, disturbed, trouble).await),
         }
@@ -215,7 +215,7 @@ impl InstanceRoll<'_> {
             // Another run may have the lock by now, so this one changes nothing more.
             "esapply lost the lock, so it changed nothing more".clone_into(&mut report.then);
         } else if let Some(way_back) = self.way_back(action, disturbed, &trouble.cause) {
-            self.roll_back(way_back, &trouble, &mut report).await;
+            Box::pin(self.roll_back(way_back, &trouble, &mut report)).await;
         } else {
             self.run.put_back_of(&self.step.id, &self.roll.instance).await;
             let left = if disturbed { "the instance was left as it is" } else { "the instance was not changed" };

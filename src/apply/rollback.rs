@@ -17,7 +17,7 @@ use super::step_error::{Cause, StepError};
 use super::wait::Wait;
 use crate::desired::DesiredHost;
 use crate::host::{AwaitedWork, FailureKind, HookTime, Op, Question};
-use crate::inventory::{Hold, HoldKind, InstanceObservation};
+use crate::inventory::{Hold, HoldKind, InstanceObservation, Verdict};
 use crate::model::{Digest, Gate, OnFailure};
 use crate::plan::{Action, ActionKind};
 use std::sync::Arc;
@@ -163,7 +163,7 @@ impl InstanceRoll<'_> {
         let id = &self.roll.instance;
         let observed = self.run.inventory.instance(id);
         let verdict = self.run.inventory.services.get(&self.roll.service).and_then(|service| service.ready.get(id));
-        observed.is_some_and(InstanceObservation::runs_in_old_unit) && verdict.is_some_and(|verdict| verdict.holds())
+        observed.is_some_and(InstanceObservation::runs_in_old_unit) && verdict.is_some_and(Verdict::holds)
     }
 
     /// Records that a generation has failed. Without `to` the instance is back in its old unit.

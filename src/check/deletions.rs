@@ -2,7 +2,7 @@
 
 use super::Violation;
 use super::reading::Reading;
-use crate::inventory::ProcessObservation;
+use crate::inventory::{ProcessObservation, Verdict};
 use crate::model::{InstanceId, ServiceName};
 use crate::plan::{Refusal, Step, StepKind};
 use std::collections::BTreeSet;
@@ -60,7 +60,5 @@ fn lacks_gate(reading: &Reading<'_>, number: usize, service: &ServiceName) -> bo
     let has_gate = reading.platform.services.get(service).is_some_and(|service| service.module.healthy.is_some());
     let verdict = reading.inventory.services.get(service).and_then(|answers| answers.healthy.as_ref());
     let mut gates = reading.index.gates.get(service).into_iter().flatten();
-    has_gate
-        && verdict.is_some_and(|verdict| verdict.holds())
-        && !gates.any(|(gate, _)| reading.order.is_before(*gate, number))
+    has_gate && verdict.is_some_and(Verdict::holds) && !gates.any(|(gate, _)| reading.order.is_before(*gate, number))
 }

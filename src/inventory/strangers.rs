@@ -3,7 +3,7 @@
 
 use super::answer::{BadAnswer, Section};
 use super::instances::{Kernel, kernel};
-use super::{FileObservation, HostObservation, OldUnit, Running, ServiceObservation, own_file, printable};
+use super::{FileObservation, HostObservation, OldUnit, Running, ServiceObservation, Verdict, own_file, printable};
 use crate::desired::{DesiredHost, FilePlace, HandStartedProcess, Instance};
 use crate::expr;
 use crate::model::{
@@ -61,7 +61,7 @@ impl ServiceObservation {
         };
         let fails = self.ready.get(id).is_some_and(|verdict| verdict.fails() || verdict.is_unanswered());
         fails
-            && self.ready.values().any(|verdict| verdict.holds())
+            && self.ready.values().any(Verdict::holds)
             && module.ready.as_ref().is_some_and(|gate| gate.probes.iter().all(is_common))
     }
 }

@@ -3,7 +3,7 @@
 use super::safety::Safety;
 use super::{Deletion, PlanInput, Reason, Step, StepId, StepKind, Wave};
 use crate::desired::{DesiredService, Instance, Platform};
-use crate::inventory::{ProcessObservation, printable};
+use crate::inventory::{ProcessObservation, Verdict, printable};
 use crate::model::{BackupSection, HostName, Name};
 use serde_json::{Value, json};
 use std::path::Path;
@@ -100,7 +100,7 @@ impl<'a> BackedUpService<'a> {
     fn obstacle(&self, earlier: &[Step]) -> Option<String> {
         let name = &self.service.name;
         let observed = self.input.inventory.services.get(name);
-        let serves = observed.is_some_and(|observed| observed.ready.values().any(|verdict| verdict.holds()));
+        let serves = observed.is_some_and(|observed| observed.ready.values().any(Verdict::holds));
         let mut rolls = earlier.iter().flat_map(|step| step.kind.rolls());
         if !serves && !rolls.any(|roll| roll.service == *name && roll.starts()) {
             return Some("none of its instances serves".to_owned());

@@ -248,15 +248,8 @@ fn a_failed_canary_blocks_its_role_until_the_declaration_changes() {
     let bad = platform_of(&roles);
     let canary = id("store-hot@node1");
     let (from, to) = (bad.declared[&canary].content_generation, good.declared[&canary].content_generation);
-    let what = crate::inventory::HoldKind::RolledBack;
-    let held = crate::inventory::Hold {
-        by: "run".into(),
-        why: "no".into(),
-        what,
-        from: Some(from),
-        to: Some(to),
-        failed: false,
-    };
+    let (by, why, what) = ("run".into(), "no".into(), crate::inventory::HoldKind::RolledBack);
+    let held = crate::inventory::Hold { by, why, what, from: Some(from), to: Some(to), failed: false };
     of(&mut before, "store-hot@node1").held = Some(held);
     let (plan, report, text) = checked(&roles, &before, &free());
     assert_eq!((text.as_str(), plan.outcome()), ("", Outcome::Nothing));

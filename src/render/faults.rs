@@ -1,7 +1,7 @@
 //! The faults of a service in `esplan status`.
 
 use super::style::{Style, Tone};
-use crate::inventory::{ServiceObservation, printable};
+use crate::inventory::{ServiceObservation, Verdict, printable};
 use crate::model::{FaultRule, Module};
 use serde::Serialize;
 
@@ -24,7 +24,7 @@ pub struct FaultStatus {
 
 /// The faults in the order of the module. A service that fails its gate may answer nothing, which its verdict says already.
 pub(super) fn fault_statuses(module: &Module, observed: &ServiceObservation) -> Vec<FaultStatus> {
-    let passes_gate = observed.healthy.as_ref().is_some_and(|verdict| verdict.holds());
+    let passes_gate = observed.healthy.as_ref().is_some_and(Verdict::holds);
     let status = |rule: &FaultRule| {
         let (says, healthy, help) = match observed.faults.get(&rule.name)? {
             Ok(says) => (says, !rule.unhealthy, rule.help.clone()),

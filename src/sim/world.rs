@@ -199,7 +199,10 @@ impl SimWorld {
     fn is_up(&self, id: &InstanceId) -> bool {
         let Some(process) = self.process(id) else { return false };
         let reachable = !self.is_unreachable(&id.host);
-        let works = matches!(self.bad(&process), None | Some(GenerationFault::Sickens(_) | GenerationFault::Ails));
+        let works = matches!(
+            self.bad(&process),
+            None | Some(GenerationFault::Sickens(_) | GenerationFault::Ails | GenerationFault::KeepsEnding(_))
+        );
         let works = works && !self.presents_expired(id);
         reachable && works && process.ends.is_none() && process.started.elapsed() >= self.behaviour.start
     }

@@ -31,6 +31,7 @@ mod descriptions;
 mod destroy;
 mod disks;
 mod docs;
+mod doubt;
 mod downloads;
 mod drains;
 mod earlier_settings;

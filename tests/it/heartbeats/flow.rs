@@ -61,12 +61,12 @@ const CLUSTER: &str = r#"cluster "flow" { supervisor "systemd"; }
     }"#;
 
 /// The platform after these replacements in its file.
-pub(super) fn edited(edits: &[(&str, &str)]) -> Platform {
+pub(crate) fn edited(edits: &[(&str, &str)]) -> Platform {
     with_forwarder(FORWARDER, edits)
 }
 
 /// A change of the forwarders, whose module does not let old and new instances run together.
-pub(super) fn forwarders_recreated() -> Platform {
+pub(crate) fn forwarders_recreated() -> Platform {
     with_forwarder(&format!("{FORWARDER}\nstrategy \"recreate\""), &[("/* forwarder */", r#"word "b";"#)])
 }
 
@@ -84,38 +84,38 @@ fn with_forwarder(forwarder: &str, edits: &[(&str, &str)]) -> Platform {
 }
 
 /// The platform with a change that restarts one role.
-pub(super) fn changed(role: &str) -> Platform {
+pub(crate) fn changed(role: &str) -> Platform {
     edited(&[(&format!("/* {role} */"), r#"word "b";"#)])
 }
 
-pub(super) fn host(name: &str) -> HostName {
+pub(crate) fn host(name: &str) -> HostName {
     HostName::new(name).expect("a name")
 }
 
-pub(super) fn id(role: &str, on: &str) -> InstanceId {
+pub(crate) fn id(role: &str, on: &str) -> InstanceId {
     InstanceId::new(RoleId::new(role).expect("a name"), host(on))
 }
 
-pub(super) fn queue() -> ServiceName {
+pub(crate) fn queue() -> ServiceName {
     ServiceName::new("queue").expect("a name")
 }
 
-pub(super) fn name(text: &str) -> Name {
+pub(crate) fn name(text: &str) -> Name {
     Name::new(text).expect("a name")
 }
 
 /// Heartbeats wait while the first instance of a role runs what this platform declares.
-pub(super) fn blocked_by(platform: &Platform, role: &str, part: FlowPart) -> Faults {
+pub(crate) fn blocked_by(platform: &Platform, role: &str, part: FlowPart) -> Faults {
     let first = platform.declared.values().find(|one| one.id.role.as_str() == role).expect("an instance");
     blocked(FlowCause::Generation(first.content_generation), part)
 }
 
-pub(super) fn blocked(cause: FlowCause, part: FlowPart) -> Faults {
+pub(crate) fn blocked(cause: FlowCause, part: FlowPart) -> Faults {
     Faults { flow: vec![FlowFault { cause, part, drops: false }], ..Faults::default() }
 }
 
 /// The platform after its first start, with lines that have flowed for a minute.
-pub(super) async fn flowing() -> SimCluster {
+pub(crate) async fn flowing() -> SimCluster {
     let cluster = SimCluster::new(&edited(&[]), Behaviour::default(), 1);
     applied(&cluster, &edited(&[])).await.assert_done();
     cluster.set_setting(&queue(), &name("limit"), "large".into());
@@ -123,11 +123,11 @@ pub(super) async fn flowing() -> SimCluster {
     cluster
 }
 
-pub(super) async fn applied(cluster: &SimCluster, platform: &Platform) -> Applied {
+pub(crate) async fn applied(cluster: &SimCluster, platform: &Platform) -> Applied {
     applied_with(cluster, platform, &PlanOptions::default(), &How::default()).await
 }
 
-pub(super) async fn applied_with(
+pub(crate) async fn applied_with(
     cluster: &SimCluster,
     platform: &Platform,
     options: &PlanOptions,
@@ -139,7 +139,7 @@ pub(super) async fn applied_with(
     apply_plan(cluster, platform, &inventory, plan, how).await
 }
 
-pub(super) async fn status(cluster: &SimCluster) -> Status {
+pub(crate) async fn status(cluster: &SimCluster) -> Status {
     let platform = edited(&[]);
     let (inventory, flow) = (observe(cluster, &platform).await, platform.flow().expect("a flow"));
     render::status(&platform, &inventory).with_heartbeats(&flow, heartbeat_states(&flow, &inventory, cluster).await)
@@ -147,12 +147,12 @@ pub(super) async fn status(cluster: &SimCluster) -> Status {
 
 impl Applied {
     #[track_caller]
-    pub(super) fn heartbeats(&self) -> &HeartbeatReport {
+    pub(crate) fn heartbeats(&self) -> &HeartbeatReport {
         self.outcome.as_ref().and_then(|outcome| outcome.heartbeats.as_ref()).expect("a report of heartbeats")
     }
 
     /// The warnings of the run, one on each line.
-    pub(super) fn warned(&self) -> String {
+    pub(crate) fn warned(&self) -> String {
         let warnings = self.events.iter().filter_map(|event| match &event.what {
             EventKind::Warned { text, .. } => Some(text.as_str()),
             _ => None,

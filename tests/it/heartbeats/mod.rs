@@ -1,6 +1,6 @@
 //! What runs and `status` make of heartbeats. How the module `pulse` reads them is in its cases.
 
 mod canaries;
-mod flow;
+pub(crate) mod flow;
 mod reports;
 mod script;

@@ -9,13 +9,14 @@ use super::flow_watch::{FlowWatch, named};
 use super::run::Run;
 use super::step_error::{Cause, StepError};
 use super::wait::Wait;
-use crate::inventory::{HeartbeatArrivals, HeartbeatRange, WrittenHeartbeat};
+use crate::desired::DesiredService;
+use crate::inventory::{HeartbeatArrivals, HeartbeatRange, Verdict, WrittenHeartbeat};
 use crate::model::{HostName, ServiceName};
-use crate::plan::{HeartbeatGate, Step, StepId, Wave};
+use crate::plan::{Action, HeartbeatGate, Step, StepId, Wave};
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-/// How long unreadable heartbeats delay the run on a platform with a broken service, which may be their store.
+/// How long unreadable heartbeats delay the run if it may be about to mend them.
 const BEFORE_REPAIR: Duration = Duration::from_secs(3);
 
 impl Run<'_> {
@@ -33,19 +34,21 @@ impl Run<'_> {
         {
             return Err(trouble);
         }
-        // A change of the writers may be what makes heartbeats readable.
-        if step.wave == Some(Wave::Canary) && *service != watch.flow.service.name && !self.must_finish(step) {
+        // A rollback, or a change of the writers, may be what makes heartbeats readable.
+        let goes_back = rolls.iter().any(|roll| roll.has(|action| matches!(action, Action::Hold { .. })));
+        let may_be_cure = goes_back || *service == watch.flow.service.name;
+        if step.wave == Some(Wave::Canary) && !may_be_cure && !self.must_finish(step) {
             watch.refuse_doubt(&step.id)?;
         }
         self.state().flow.changed.insert(service.clone());
         Ok(())
     }
 
-    /// Checks the flow before the first turn of a maintenance.
-    pub(super) async fn check_flow(&self, step: &StepId) -> Result<(), StepError> {
+    /// Checks the flow before the first turn of a maintenance. Doubt does not keep instances down that it has stopped.
+    pub(super) async fn check_flow(&self, step: &StepId, is_under_way: bool) -> Result<(), StepError> {
         let Some(watch) = self.flow_watch() else { return Ok(()) };
         watch.check(step).await?;
-        watch.refuse_doubt(step)
+        if is_under_way { Ok(()) } else { watch.refuse_doubt(step) }
     }
 }
 
@@ -62,21 +65,35 @@ impl FlowWatch<'_> {
         }
     }
 
-    /// No canary begins that heartbeats could not judge, unless the platform needs a repair.
+    /// No canary begins that heartbeats could not judge.
     fn refuse_doubt(&self, step: &StepId) -> Result<(), StepError> {
-        let Some(doubt) = self.run.state().flow.doubt.clone().filter(|_| !self.needs_repair()) else { return Ok(()) };
+        let Some(doubt) = self.unexplained_doubt() else { return Ok(()) };
         Err(self.explained(doubt, &self.wait(step, self.subject()), "before the canary").gate_as(Cause::Unsafe))
     }
 
-    /// Whether a service that was installed before the run is broken, or has a fault.
+    /// Why no heartbeats could be read at the last check, unless the run may be about to mend that.
+    pub(super) fn unexplained_doubt(&self) -> Option<StepError> {
+        let doubt = self.run.state().flow.doubt.clone();
+        doubt.filter(|_| !self.needs_repair())
+    }
+
+    /// Whether carriers have yet to follow a setting, or the plan has evidence against the store. That is a service which the
+    /// writers use; if they name none, it may be any.
     fn needs_repair(&self) -> bool {
-        let inventory = self.run.inventory;
-        let is_installed =
-            |id| inventory.instance(id).is_some_and(|seen| seen.current.is_some() && seen.held.is_none());
-        let mut installed =
-            self.run.platform.services.values().filter(|service| service.instances.iter().any(is_installed));
-        installed.any(|service| self.was_broken(service))
-            || inventory.services.values().any(|seen| seen.faults.values().any(Result::is_ok))
+        let (inventory, writer) = (self.run.inventory, self.flow.senders.values().next().map(|sender| sender.writer));
+        let uses = self.flow.service.module.uses.iter();
+        let used: Vec<ServiceName> = uses.filter_map(|used| writer?.used_service(&used.name)).collect();
+        let should_run =
+            |id: &&_| inventory.instance(id).is_some_and(|seen| seen.current.is_some() && seen.held.is_none());
+        let is_broken = |service: &DesiredService| {
+            inventory.services.get(&service.name).is_some_and(|seen| {
+                service.instances.iter().filter(should_run).any(|id| seen.ready.get(id).is_none_or(Verdict::fails))
+                    || seen.healthy.as_ref().is_some_and(Verdict::fails)
+                    || seen.faults.values().any(Result::is_ok)
+            })
+        };
+        let mut stores = self.run.platform.services.values().filter(|one| used.is_empty() || used.contains(&one.name));
+        self.run.state().flow.may_await_carriers || stores.any(is_broken)
     }
 
     /// Waits for the next heartbeat of each host, and notes the hosts from which it arrives.
@@ -156,7 +173,7 @@ impl FlowWatch<'_> {
         let flow = &mut state.flow;
         let worked = std::mem::take(&mut flow.working);
         let was_partial = std::mem::replace(&mut flow.is_partial, is_partial);
-        flow.may_await_carriers = false;
+        flow.may_await_carriers &= !unknown.is_empty();
         flow.changed.clear();
         for (host, awaited) in demand.by_host {
             if awaited.left(arrivals) == 0 || has_gap(&awaited) {

@@ -20,8 +20,8 @@ pub(super) struct FlowGate {
     /// The service and the limit of the gate `healthy` that it is a part of; `None` for a canary, which is tested with
     /// bursts, and waits for no new host but its own.
     of_carriers: Option<(ServiceName, Duration)>,
-    /// A lost run has made the change, so what is broken now may be its effect.
-    is_of_lost_run: bool,
+    /// The flow was not seen before the change, as after a lost run. So whatever is broken now may be its effect.
+    lacks_baseline: bool,
 }
 
 impl Run<'_> {
@@ -47,13 +47,11 @@ impl FlowWatch<'_> {
         }
         let observed = self.run.inventory.instance(&roll.instance);
         let was_switched = observed.is_some_and(|seen| seen.on_trial && seen.previous.is_some()) && !roll.switches();
-        Some(self.gate_of_canary(subject, was_switched.then_some(&roll.service)))
+        Some(self.gate_of_canary(subject, was_switched && self.were_others_up(&roll.service)))
     }
 
-    /// `changed_by_lost_run` is the canary's service, if a lost run has made the change.
-    pub(super) fn gate_of_canary(&self, subject: EventSubject, changed_by_lost_run: Option<&ServiceName>) -> FlowGate {
-        let is_of_lost_run = changed_by_lost_run.is_some_and(|service| self.were_others_up(service));
-        FlowGate { subject, hosts: self.hosts(), of_carriers: None, is_of_lost_run }
+    pub(super) fn gate_of_canary(&self, subject: EventSubject, lacks_baseline: bool) -> FlowGate {
+        FlowGate { subject, hosts: self.hosts(), of_carriers: None, lacks_baseline }
     }
 
     fn gate_of_carriers(&self, subject: EventSubject, members: &[InstanceId]) -> Option<FlowGate> {
@@ -65,7 +63,7 @@ impl FlowWatch<'_> {
             HeartbeatOrigin::All => self.hosts(),
         };
         let within = first.module.healthy.as_ref()?.within.max(self.flow.late);
-        Some(FlowGate { subject, hosts, of_carriers: Some((first.service.clone(), within)), is_of_lost_run: false })
+        Some(FlowGate { subject, hosts, of_carriers: Some((first.service.clone(), within)), lacks_baseline: false })
     }
 
     /// Waits until all heartbeats have arrived that the working hosts have written since their last check, and one more.
@@ -98,7 +96,7 @@ impl FlowWatch<'_> {
             let flow = &self.run.state().flow;
             (flow.is_partial, flow.working.is_empty() && (flow.doubt.is_some() || !flow.broken_before().is_empty()))
         };
-        let suspects_change = gate.is_of_lost_run && (is_partial || is_stopped);
+        let suspects_change = gate.lacks_baseline && (is_partial || is_stopped);
         let works = |host: &HostName| self.run.state().flow.working.contains_key(host);
         let is_own = |host: &HostName| {
             let mut carriers = self.flow.senders.get(host).into_iter().flat_map(|sender| &sender.carriers);
@@ -160,7 +158,7 @@ impl FlowWatch<'_> {
     }
 
     /// Whether the plan has evidence against a service: an instance that does not run or serve, or a gate that fails.
-    pub(super) fn was_broken(&self, service: &DesiredService) -> bool {
+    fn was_broken(&self, service: &DesiredService) -> bool {
         self.run.inventory.services.get(&service.name).is_none_or(|seen| {
             service.instances.iter().any(|id| seen.ready.get(id).is_none_or(Verdict::fails))
                 || seen.healthy.as_ref().is_none_or(Verdict::fails)

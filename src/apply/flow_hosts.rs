@@ -83,9 +83,16 @@ impl FlowWatch<'_> {
         };
         let check = async || {
             let mut readings = self.read_last(unread).await;
-            last.extend(readings.last.into_iter().filter(writes));
+            let (fresh, stale): (LastHeartbeats, LastHeartbeats) = readings.last.into_iter().partition(writes);
+            last.extend(fresh);
             if began.elapsed() >= self.flow.late.min(wait.within) {
                 readings.unread.retain(|_, trouble| trouble.cause != Cause::Host(FailureKind::Unreachable));
+            } else {
+                // A host that has worked may just be waking from a pause.
+                let paused = stale.into_keys().filter(|host| self.run.state().flow.working.contains_key(host));
+                readings
+                    .unread
+                    .extend(paused.map(|host| (host, StepError::new(Cause::Gate, "it has written no new one"))));
             }
             *unread = readings.unread.keys().cloned().collect();
             let Some(first) = readings.unread.values().next() else { return Ok(()) };

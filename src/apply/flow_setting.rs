@@ -7,6 +7,7 @@ use super::run::Run;
 use super::settings::SettingAccess;
 use super::step_error::{Cause, StepError};
 use super::subject::EventSubject;
+use super::wait::EarlyEnd;
 use crate::model::{InstanceId, Name, ServiceName};
 use crate::plan::{ActionKind, HeartbeatGate, Step, StepKind};
 use serde_json::Value;
@@ -33,7 +34,8 @@ impl Run<'_> {
     pub(super) async fn setting_canary<'s>(&'s self, step: &'s Step) -> Result<Option<SettingCanary<'s>>, StepError> {
         let StepKind::Repair { service, instance, setting, value } = &step.kind else { return Ok(None) };
         let Some((watch, gate)) = self.flow_watch().zip(self.plan.heartbeat_gate(step)) else { return Ok(None) };
-        if self.state().flow.working.is_empty() {
+        let is_in_doubt = watch.unexplained_doubt().is_some();
+        if self.state().flow.working.is_empty() && !is_in_doubt {
             return Ok(None);
         }
         let canary = SettingCanary { watch, step, service, instance: instance.as_ref(), setting, reversal: None };
@@ -43,7 +45,8 @@ impl Run<'_> {
             self.state().flow.may_await_carriers = true;
             return Ok(None);
         }
-        Ok(Some(SettingCanary { reversal, ..canary }))
+        // The setting may be what makes heartbeats readable, so it is tried. Without a way back, the end of the run decides.
+        Ok((reversal.is_some() || !is_in_doubt).then(|| SettingCanary { reversal, ..canary }))
     }
 }
 
@@ -57,9 +60,13 @@ impl SettingCanary<'_> {
         let undo = module.settings.get(self.setting).and_then(|setting| setting.undo.as_ref());
         let live = module.live.iter().find(|live| live.setting == *self.setting);
         let Some(setting) = undo.or(live.map(|live| &live.setting)) else { return Ok(None) };
-        let mut value = SettingAccess { instance: self.instance, ..run.setting(&self.step.id, self.service, setting) }
-            .read()
-            .await?;
+        let mut value = SettingAccess {
+            instance: self.instance,
+            ends: EarlyEnd::AtHalt,
+            ..run.setting(&self.step.id, self.service, setting)
+        }
+        .read()
+        .await?;
         if undo.is_some() && value.as_array().is_some_and(Vec::is_empty) {
             return Ok(None);
         }
@@ -75,7 +82,7 @@ impl SettingCanary<'_> {
     pub(super) async fn soak(&self) -> Result<(), Halt> {
         let (run, step) = (self.watch.run, self.step);
         let subject = EventSubject::Service(self.service.clone());
-        let gate = self.watch.gate_of_canary(subject.clone(), None);
+        let gate = self.watch.gate_of_canary(subject.clone(), self.watch.unexplained_doubt().is_some());
         let soaked = async {
             let passed = self.watch.pass(&step.id, &gate);
             run.recorded(&run.journal_host(step)?, &step.id, &subject, ActionKind::AwaitHeartbeats, passed).await

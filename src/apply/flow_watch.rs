@@ -8,7 +8,6 @@ use crate::host::{Heartbeats, NO_HEARTBEATS, Services};
 use crate::inventory::{HeartbeatArrivals, HeartbeatRange, HoldKind};
 use crate::model::HostName;
 use crate::plan::{Action, StepId, Wave};
-use futures::stream::StreamExt as _;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 

@@ -37,7 +37,8 @@ async fn maintain_hosts(maintenance: &MaintenanceRun<'_>) -> Result<(), Halt> {
     // All hosts know of it before the first one is done, so that the next run finds it unfinished.
     for_each(maintenance, &left, MaintainedHost::announce).await?;
     if let Some(first) = left.first() {
-        first.or_halt(None, Box::pin(run.check_flow(&first.step)).await).await?;
+        let is_under_way = left.iter().any(|host| host.stage().is_under_way());
+        first.or_halt(None, Box::pin(run.check_flow(&first.step, is_under_way)).await).await?;
     }
     let canaries = usize::try_from(run.platform.rollout.canary).unwrap_or(usize::MAX);
     let mut finished = maintenance.plan.done.len();

@@ -61,7 +61,9 @@ impl SettingAccess<'_> {
         let setting = instance.map_or_else(|| format!("setting {name}"), |id| format!("setting {name} of {id}"));
         let condition = format!("{setting} is {done}");
         let wait = Wait::new(step, EventSubject::Service(service.clone()), &condition, WITHIN);
-        let wait = Wait { pauses: EVEN_PAUSES, ends, ..wait };
+        // A write that is cut off may still take effect, and heartbeats would never judge it.
+        let finishes_check = run.plan.heartbeats.as_ref().is_some_and(|gates| gates.after.contains_key(step));
+        let wait = Wait { pauses: EVEN_PAUSES, ends, finishes_check, ..wait };
         let result = run.wait_for(&wait, async || access().await.map_err(Unmet::unanswered)).await;
         let why = |says: &str| format!("{service}: {setting} could not be {done} within {}: {says}", seconds(WITHIN));
         result.map_err(|trouble| trouble.expired_as(why).gate_as(Cause::Setting))

@@ -5,7 +5,7 @@
 use super::run::Run;
 use super::stop_limits::{BrokenLimit, PartLimits, ServiceNow, StopObjection, StopPurpose};
 use crate::desired::Instance;
-use crate::host::{Question, Services};
+use crate::host::Question;
 use crate::inventory::{ProcessObservation, Verdict};
 use crate::model::InstanceId;
 use crate::plan::{GateKind, Refusal};
@@ -58,7 +58,7 @@ impl<'a> StopJudge<'a> {
                 return Ok(());
             }
             if verdicts.iter().all(|verdict| !verdict.holds()) {
-                return self.look_at_service(first, instances).await.judge_hanging(first, instances);
+                return self.look_at_service(first, instances).await.judge_hanging(first, instances).await;
             }
         }
         self.recovered_service(first, instances, instances).await?.judge(instances).await

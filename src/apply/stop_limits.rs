@@ -132,13 +132,18 @@ impl ServiceNow<'_> {
         self.check_rules(first, instances, |rule| !rule.passes).await
     }
 
-    /// An instance that gives no answer may still serve. It stops alone, and only if the service has room for that.
-    pub(super) fn judge_hanging(&self, first: &Instance, instances: &[&Instance]) -> Result<(), StopObjection> {
+    /// An instance that gives no answer may still serve. It stops alone, if the service has room for that and no rule
+    /// is known to fail. A rule without an answer may have asked this very instance.
+    pub(super) async fn judge_hanging(&self, first: &Instance, instances: &[&Instance]) -> Result<(), StopObjection> {
         if instances.len() > 1 {
             let says = format!("the state of {} instances is unknown, so they do not stop together", instances.len());
             return Err(StopObjection::too_many(Refusal::UNASKED, says));
         }
-        self.check_room(first, instances)
+        self.check_room(first, instances)?;
+        match self.check_rules(first, instances, |rule| !rule.passes).await {
+            Err(StopObjection::NotNow(verdict)) if verdict.is_unknown() => Ok(()),
+            judged => judged,
+        }
     }
 
     /// Budget and quorum. For `max-unavailable` the set counts as one instance where the rules can judge it.
@@ -209,7 +214,8 @@ impl ServiceNow<'_> {
         let rules = first.module.safe_to_stop.iter().filter(|rule| is_wanted(rule) && !self.is_waived(first, rule));
         let questions: Vec<(&SafetyRule, Question)> = rules.map(|rule| (rule, question(rule))).collect();
         let verdicts = join_all(questions.iter().map(|(_, question)| self.services.ask(question))).await;
-        match questions.iter().zip(verdicts).find(|(_, verdict)| !verdict.holds()) {
+        let unmet = questions.iter().zip(verdicts).filter(|(_, verdict)| !verdict.holds());
+        match unmet.min_by_key(|(_, verdict)| verdict.is_unknown()) {
             Some(((rule, _), verdict)) if verdict.is_unknown() => {
                 Err(StopObjection::NotNow(Verdict { says: format!("{}: {}", rule.name, verdict.says), ..verdict }))
             }

@@ -223,7 +223,8 @@ impl Run<'_> {
                     let reading = self.read_work(&wait.work, left.map(|left| *left).unwrap_or_default());
                     watch.see(self.unless_interrupted(wait, reading).await?, now, Instant::now());
                 }
-                // A single missing answer ends no wait, however long it took.
+                // A single missing answer ends no wait, however long it took. An answer that holds between two
+                // missing ones does not part them, or a gate with `twice` might never end.
                 let is_over = if verdict.is_unanswered() {
                     was_unanswered && now >= watch.deadline()
                 } else {

@@ -104,9 +104,6 @@ fn grouped(plan: &Plan) -> Vec<StepGroup<'_>> {
             }
         }
     }
-    if let Some(last) = groups.last_mut().filter(|_| plan.heartbeats.as_ref().is_some_and(|gates| gates.at_end)) {
-        last.notes.push("the run ends when new heartbeats have arrived".to_owned());
-    }
     groups
 }
 

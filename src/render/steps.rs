@@ -30,6 +30,9 @@ pub(super) fn section(plan: &Plan, writer: &TextWriter) -> String {
             _ = writeln!(text, "      {}", wrapped(&printable(&line, usize::MAX), 6, 8, writer.width));
         }
     }
+    if plan.heartbeats.as_ref().is_some_and(|gates| gates.at_end) {
+        text.push_str("    the run ends when new heartbeats have arrived\n");
+    }
     text
 }
 

@@ -1,11 +1,13 @@
 //! Answers that stay away, a setting that hangs, and a process that keeps ending.
 
-use crate::heartbeats::flow::{applied, applied_with, blocked_by, changed, edited, flowing, host, id, name};
-use crate::platform::drive::{Applied, How, apply_plan, observe, paused, plan_of};
+use crate::heartbeats::flow::{applied, applied_with, blocked_by, changed, edited, flowing, host, id, name, queue};
+use crate::held::asked;
+use crate::platform::drive::{Applied, How, apply_plan, converged, observe, paused, plan_of, settle};
+use crate::platform::spec::example;
 use es_cluster::apply::Cancel;
 use es_cluster::check::{Violation, check};
 use es_cluster::plan::{HeartbeatGates, Plan, PlanInput, PlanOptions, Request, Target, plan};
-use es_cluster::sim::{Faults, FlowPart, GenerationFault, ReadTarget, SimCluster};
+use es_cluster::sim::{Behaviour, Faults, FlowPart, GenerationFault, ReadTarget, SimCluster};
 use std::time::Duration;
 use tokio::time::{sleep, timeout};
 
@@ -66,6 +68,9 @@ fn an_unreadable_store_keeps_a_canary_back_and_blocks_no_repair() {
         cluster.leave_unanswered([ReadTarget::Arrived]);
         let run = applied(&cluster, &changed("queue")).await;
         assert!(run.failure().why.contains("before the canary") && run.disturbed().is_empty(), "{:?}", run.failure());
+
+        let run = applied(&cluster, &edited(&[("/* queue */", r#"limit "small";"#)])).await;
+        assert!(run.failure().then.contains("was put back"), "{:?}", run.failure());
 
         cluster.kill(&id("queue", "node2"));
         let run = applied(&cluster, &edited(&[])).await;
@@ -140,7 +145,7 @@ fn executors_that_take_unknown_for_good_or_for_dead_are_noticed() {
 
 #[test]
 fn a_setting_that_hangs_fails_by_the_clock_or_ends_at_an_interrupt() {
-    for (interrupt, exit_code, seconds) in [(600, 4, 60..80), (20, 130, 20..22)] {
+    for (interrupt, exit_code, seconds) in [(600, 4, 60..80), (20, 130, 20..29)] {
         paused(async {
             let (cluster, cancel) = (flowing().await, Cancel::new());
             let (unwritable, write_takes) = ([name("limit")].into(), Duration::from_secs(7));
@@ -159,6 +164,37 @@ fn a_setting_that_hangs_fails_by_the_clock_or_ends_at_an_interrupt() {
             );
         });
     }
+}
+
+#[test]
+fn a_setting_whose_write_is_interrupted_is_put_back() {
+    paused(async {
+        let (cluster, cancel) = (flowing().await, Cancel::new());
+        cluster.set_faults(Faults { write_takes: Duration::from_secs(30), ..Faults::default() });
+        let (platform, options) = (edited(&[("/* queue */", r#"limit "small";"#)]), PlanOptions::default());
+        let how = How::interrupted(cancel.clone());
+        let (run, ()) = tokio::join!(applied_with(&cluster, &platform, &options, &how), async {
+            sleep(Duration::from_secs(20)).await;
+            cancel.request();
+        });
+        assert!(run.exit_code() == 130 && run.warned().contains("was put back"), "{}", run.warned());
+        assert_eq!(cluster.setting(&queue(), &name("limit")), "large");
+    });
+}
+
+#[test]
+fn a_rule_that_fails_keeps_an_instance_that_hangs() {
+    paused(async {
+        let (cluster, platform) = converged(&example(), Behaviour::default(), 1).await;
+        settle(&cluster).await;
+        let hanging = id("beta-a", "node1");
+        let plan = asked(&cluster, &platform, Request::Stop, std::slice::from_ref(&hanging), &[]).await;
+        let inventory = observe(&cluster, &platform).await;
+        let never_safe = platform.declared[&hanging].module.safe_to_stop.iter().map(|rule| rule.name.clone()).collect();
+        cluster.set_faults(Faults { never_safe, unanswered: vec![ReadTarget::Instance(hanging)], ..Faults::default() });
+        let run = apply_plan(&cluster, &platform, &inventory, plan, &How::default()).await;
+        assert!(run.failure().why.contains("never holds") && run.disturbed().is_empty(), "{:?}", run.failure());
+    });
 }
 
 #[test]

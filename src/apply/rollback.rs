@@ -213,7 +213,7 @@ impl InstanceRoll<'_> {
         action: ActionKind,
         work: impl Future<Output = Result<(), StepError>>,
     ) -> Result<(), RollbackFailure> {
-        self.recorded(action, work).await.map_err(|trouble| RollbackFailure { action, trouble })
+        self.recorded(action, Box::pin(work)).await.map_err(|trouble| RollbackFailure { action, trouble })
     }
 }
 

@@ -231,7 +231,10 @@ impl Run<'_> {
                     asked >= watch.deadline()
                 };
                 if is_over {
-                    return Err(wait.expired(&watch, began.elapsed(), verdict));
+                    return Err(Box::pin(
+                        self.with_ended_process(wait, wait.expired(&watch, began.elapsed(), verdict)),
+                    )
+                    .await);
                 }
                 was_unanswered = verdict.is_unanswered();
                 let end = if now < began + wait.within { began + wait.within } else { watch.deadline() };
@@ -264,6 +267,13 @@ impl Run<'_> {
                 }))
             }
         }
+    }
+
+    /// A process that ends is not slow: no longer limit would help. It may end too quickly for its restarts to be counted.
+    async fn with_ended_process(&self, wait: &Wait<'_>, expired: StepError) -> StepError {
+        let Some(instance) = wait.process else { return expired };
+        let has_ended = self.restarts_of(&instance.id) > 0 || matches!(self.runs(instance).await, Ok(false));
+        StepError { expiry: expired.expiry.filter(|_| !has_ended), ..expired }
     }
 
     fn ends_early(&self, wait: &Wait<'_>) -> bool {

@@ -108,7 +108,8 @@ pub(crate) async fn run(common: &CommonFlags, flags: &RestoreFlags, terminal: &T
     result
 }
 
-/// Shows what is replaced, asks, locks the hosts, and restores. A script is not asked: without a waiver it loses nothing.
+/// Shows what is replaced, asks, locks the hosts, and restores. A script is not asked. Only a module that knows
+/// [`UNSAVED_VARIABLE`] keeps it from losing data.
 async fn replace(
     chosen: &ChosenTool<'_>,
     flags: &RestoreFlags,

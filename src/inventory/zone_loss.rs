@@ -41,7 +41,9 @@ fn losses_of(service: &DesiredService, platform: &Platform, inventory: &Inventor
     let observed = inventory.services.get(&service.name);
     // An instance that refuses our login may well serve its clients.
     let serves = |id: &InstanceId| {
-        observed.and_then(|observed| observed.ready.get(id)).is_some_and(|ready| ready.holds() || ready.is_unknown())
+        observed
+            .and_then(|observed| observed.ready.get(id))
+            .is_some_and(|ready| !ready.fails() && !ready.is_unanswered())
     };
     let loss = |(zone, in_zone): (&ZoneName, Vec<InstanceId>)| {
         let outside = service.instances.iter().filter(|id| zone_of(id) != Some(zone));

@@ -155,8 +155,10 @@ rules! {
     DOWNGRADE = "downgrade";
     /// The declared supervisor can't run on a host.
     SUPERVISOR = "supervisor";
-    /// A running instance does not answer or rejects our credentials, or a setting can't be read.
+    /// A running instance does not answer or rejects our credentials.
     UNASKED = "unasked";
+    /// A setting can't be read, so the plan may lack its step.
+    SETTING_UNREAD = "setting-unread";
     /// A step needs a privilege that the login user does not have.
     PRIVILEGE = "privilege";
     /// A hand-started process, or its data, is not as its role declares it.

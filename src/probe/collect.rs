@@ -105,8 +105,8 @@ impl ServiceLook<'_> {
         let pairs = pairs.filter(|(id, setting)| has(id, setting));
         let questions = members.iter().flat_map(|id| self.questions(id, true).map(move |name| (id.clone(), name)));
         let own = join_all(pairs.chain(questions).map(|(id, setting)| async move {
-            let value = self.questioning.until(|services| services.read_own_setting(&id, setting), Result::is_ok).await;
-            (id, setting.clone(), value.unwrap_or_else(Err))
+            let value = self.questioning.read(|services| services.read_own_setting(&id, setting)).await;
+            (id, setting.clone(), value)
         }));
         let ready = join_all(members.clone().into_iter().map(|id| async move {
             let verdict = self.serves(&id).await;
@@ -114,8 +114,8 @@ impl ServiceLook<'_> {
         }));
         let questions: BTreeSet<&Name> = members.iter().flat_map(|id| self.questions(id, false)).collect();
         let settings = join_all(shared_settings.into_iter().chain(questions).map(|setting| async move {
-            let value = self.questioning.until(|services| services.read_setting(name, setting), Result::is_ok).await;
-            (setting.clone(), value.unwrap_or_else(Err))
+            let value = self.questioning.read(|services| services.read_setting(name, setting)).await;
+            (setting.clone(), value)
         }));
         let lines = self.questioning.until(|services| services.status(name), |_| true);
         let (ready, healthy, settings, own, lines, faults) =

@@ -17,6 +17,9 @@ const TRIES: usize = 3;
 /// No question gets a turn after this time, however many instances hang: an operator waits for the plan.
 pub(super) const LAST_TURN: Duration = Duration::from_mins(1);
 
+/// The limit of a later try to read a setting: the longest timeout of such a read in the built-in modules.
+pub(super) const SLOW_READ: Duration = Duration::from_mins(1);
+
 pub(super) struct Questioning<'a> {
     services: &'a dyn Services,
     /// A look keeps its failures, too. So the first tries of all questions share one, the second tries another.
@@ -51,16 +54,34 @@ impl<'a> Questioning<'a> {
         request: impl Fn(&'s dyn Services) -> BoxFuture<'s, T>,
         is_final: impl Fn(&T) -> bool,
     ) -> Result<T, String> {
+        self.tries(request, is_final, self.within).await
+    }
+
+    /// Reads a setting. That may start a slow tool, and the plan needs the value, so later tries get more time.
+    pub(super) async fn read<'s, T>(
+        &'s self,
+        request: impl Fn(&'s dyn Services) -> BoxFuture<'s, Result<T, String>>,
+    ) -> Result<T, String> {
+        self.tries(request, Result::is_ok, SLOW_READ.max(self.within)).await?
+    }
+
+    async fn tries<'s, T>(
+        &'s self,
+        request: impl Fn(&'s dyn Services) -> BoxFuture<'s, T>,
+        is_final: impl Fn(&T) -> bool,
+        later_within: Duration,
+    ) -> Result<T, String> {
         let mut result = Err(format!("not asked: other questions took more than {} s", LAST_TURN.as_secs()));
         let mut spent = Duration::ZERO;
-        for look in &self.looks {
+        for (number, look) in self.looks.iter().enumerate() {
+            let within = if number == 0 { self.within } else { later_within };
             let _turn = self.turns.acquire().await;
             let began = Instant::now();
             if began >= self.last_turn {
                 break;
             }
-            let answer = timeout(self.within, request(look.as_deref().unwrap_or(self.services))).await;
-            result = answer.map_err(|_| format!("no answer within {} s", self.within.as_secs()));
+            let answer = timeout(within, request(look.as_deref().unwrap_or(self.services))).await;
+            result = answer.map_err(|_| format!("no answer within {} s", within.as_secs()));
             spent += began.elapsed();
             // Only a question that fails before its limit gets all tries.
             if result.as_ref().is_ok_and(&is_final) || spent >= 2 * self.within {

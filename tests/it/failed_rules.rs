@@ -94,7 +94,7 @@ fn a_service_that_has_given_no_value_is_no_failure() {
     let mut unread = converged(&platform);
     unread.services.values_mut().next().expect("a service").settings.insert(name("limit"), Err("timeout".to_owned()));
     let refusals = planned(&platform, &unread, &PlanOptions::default()).refusals;
-    assert_eq!(refusals.iter().map(|refusal| refusal.name.as_str()).collect::<Vec<_>>(), ["unasked"]);
+    assert_eq!(refusals.iter().map(|refusal| refusal.name.as_str()).collect::<Vec<_>>(), ["setting-unread"]);
 }
 
 #[test]

@@ -86,8 +86,8 @@ fn unannounced_outages_and_stops_in_the_wrong_order_are_found() {
 fn a_service_that_only_changes_after_another_does_not_need_it() {
     let mut follower = store();
     follower.changes_after.clone_from(&follower.after);
-    let platform =
-        platform_of(&vec![RoleSpec::new("coord", coord(), &["node1"]), RoleSpec::new("store", follower, &["node1"])]);
+    let roles = vec![RoleSpec::new("coord", coord(), &["node1"]), RoleSpec::new("store", follower, &["node1"])];
+    let platform = platform_of(&roles);
     let inventory = converged(&platform);
     let only = [Target::Instance(id("coord@node1"))].into();
     let options = PlanOptions { request: Some(Request::Stop), only, ..PlanOptions::default() };
@@ -152,10 +152,8 @@ fn violations_of_commands(platform: &Platform, inventory: &Inventory) -> Vec<Str
 
 #[test]
 fn the_check_accepts_the_plan_of_each_command_whatever_state_the_instances_have() {
-    let platform = platform_of(&vec![
-        RoleSpec::new("coord", coord(), &["node1"]),
-        RoleSpec::new("store", store(), &["node2", "node3"]),
-    ]);
+    let roles = vec![RoleSpec::new("coord", coord(), &["node1"]), RoleSpec::new("store", store(), &["node2", "node3"])];
+    let platform = platform_of(&roles);
     let mut found = Vec::new();
     let pairs = STATES.iter().flat_map(|first| STATES.map(|second| (*first, second)));
     for states in pairs.flat_map(|(first, second)| [["up", first, second], [first, second, second]]) {

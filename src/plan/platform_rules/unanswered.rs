@@ -18,9 +18,11 @@ pub(super) fn judge(known: &Known<'_>, safety: &mut Safety) {
     let services = known.input.platform.services.values();
     for service in services.filter_map(|declared| AskedService::of(known, declared)) {
         // A silent instance explains the unread settings, too.
-        let cause = service.silent_instances().or_else(|| service.silent_removal()).or_else(|| service.unread());
+        let cause = service.silent_instances().or_else(|| service.silent_removal());
         if let Some(MissingAnswer { message, help }) = cause {
             safety.refuse(Refusal::UNASKED, message, &help);
+        } else if let Some(MissingAnswer { message, help }) = service.unread() {
+            safety.refuse(Refusal::SETTING_UNREAD, message, &help);
         }
     }
 }
@@ -116,14 +118,24 @@ impl<'p, 'a> AskedService<'p, 'a> {
         }
         let mut unread = unread_settings(input.platform, self.declared, input.inventory);
         unread.retain(|setting, _| !self.may_answer_after_run() && !self.keeper_may_answer_after_run(setting));
+        if self.can_do_without_live_settings() {
+            unread.retain(|setting, _| self.declared.module.settled.iter().any(|rule| rule.setting == **setting));
+        }
         let why = unread.values().next()?;
         let names: Vec<&str> = unread.keys().map(|setting| setting.as_str()).collect();
         let (names, service) = (names.join(", "), &self.declared.name);
         let message = format!("{names} of {service} could not be read, so the plan may lack a step: {why}");
         Some(MissingAnswer {
             message,
-            help: "try again when the service answers; `esplan status` shows that".to_owned(),
+            help: "try again if the service is only slow; with a waiver the setting may stay as it is".to_owned(),
         })
+    }
+
+    /// An operator may have closed the API for `live` settings. A warning is enough while the service answers otherwise, and
+    /// no instance gets new files without a restart.
+    fn can_do_without_live_settings(&self) -> bool {
+        !self.observed.ready.values().chain(&self.observed.healthy).any(Verdict::is_unknown)
+            && !self.selected().any(|facts| matches!(facts.level, ChangeLevel::Place | ChangeLevel::Reload))
     }
 
     /// Whether the plan repairs the service, or changes how it is asked. A refusal would then block the cure.

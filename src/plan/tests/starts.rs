@@ -161,7 +161,7 @@ fn silent_instances_without_a_change_are_only_awaited() {
 fn an_unread_setting_refuses_the_plan_of_a_service_that_serves() {
     let mut before = converged(&platform_of(&example_roles()));
     before.services.get_mut(&service("store")).expect("store").settings.insert(name("moves"), Err("late".to_owned()));
-    assert_eq!(names(&checked(&example_roles(), &before, &free()).0), [Refusal::UNASKED]);
+    assert_eq!(names(&checked(&example_roles(), &before, &free()).0), [Refusal::SETTING_UNREAD]);
 }
 
 #[test]

@@ -7,7 +7,7 @@ use crate::inventory::{
     Verdict,
 };
 use crate::model::{Digest, HostName, InstanceId, Module, Name, Repair, ServiceName, Settled};
-use crate::probe::questioning::{LAST_TURN, QUESTIONS};
+use crate::probe::questioning::{LAST_TURN, QUESTIONS, SLOW_READ};
 use crate::probe::{LOOK_WITHIN, observe_services};
 use async_trait::async_trait;
 use serde_json::{Value, json};
@@ -148,7 +148,7 @@ async fn a_silent_service_is_unknown_after_two_limits() {
     let noted = Noted { silent: true, ..Noted::default() };
     let begun = Instant::now();
     let seen = look(&noted, &[1, 2]).await;
-    assert!(begun.elapsed() < 2 * LOOK_WITHIN + Duration::from_secs(1));
+    assert!(begun.elapsed() < LOOK_WITHIN + SLOW_READ + Duration::from_secs(1));
     assert_eq!(seen.ready.len(), 2);
     assert!(seen.ready.values().chain(seen.healthy.as_ref()).all(Verdict::is_unanswered), "{seen:?}");
     assert!(seen.settings[&name("allocation")].is_err());
@@ -159,6 +159,12 @@ async fn a_silent_service_is_unknown_after_two_limits() {
 async fn questions_and_reads_without_an_answer_are_repeated() {
     let late = Noted { silent_once: true, ..Noted::default() };
     assert_eq!(look(&late, &[1, 2]).await, look(&Noted::default(), &[1, 2]).await);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_setting_that_is_always_slow_is_read() {
+    let slow = Noted { delay: 2 * LOOK_WITHIN, ..Noted::default() };
+    assert!(look(&slow, &[1, 2]).await.settings[&name("allocation")].is_ok());
 }
 
 async fn ready_of_fleet(noted: &Noted, count: usize) -> Vec<Verdict> {

@@ -79,6 +79,13 @@ pub(super) fn cases() -> Vec<Case> {
             let verdict = Verdict::rejected("it does not take the value");
             service.ready.insert(id.clone(), verdict);
         }),
+        Case::new("a setting of a slow service", Refusal::SETTING_UNREAD).when(|platform, inventory| {
+            let redis = platform.declared.values().find(|one| one.id.to_string() == "redis@node1").expect("declared");
+            let service = inventory.services.get_mut(&redis.service).expect("observed");
+            let unread = redis.module.live.iter().map(|live| (live.setting.clone(), Err("no answer".to_owned())));
+            service.own.insert(redis.id.clone(), unread.collect());
+            service.healthy = Some(Verdict::unanswered("no answer"));
+        }),
         Case::new("a prefix without write permission", Refusal::PRIVILEGE).when(|_, inventory| {
             let host = at(inventory, "node1");
             (host.uid, host.prepared, host.closed) = (1000, false, Some("/opt".to_owned()));

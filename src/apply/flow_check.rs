@@ -173,13 +173,13 @@ impl FlowWatch<'_> {
         let flow = &mut state.flow;
         let worked = std::mem::take(&mut flow.working);
         let was_partial = std::mem::replace(&mut flow.is_partial, is_partial);
-        flow.may_await_carriers &= !unknown.is_empty();
         flow.changed.clear();
         for (host, awaited) in demand.by_host {
             if awaited.left(arrivals) == 0 || has_gap(&awaited) {
                 flow.confirm(&host, awaited.last);
             }
         }
+        flow.may_await_carriers &= !unknown.is_empty() && flow.working.is_empty();
         let is_broken = |host: &HostName| !unknown.contains(host) && !flow.working.contains_key(host);
         let (broken, when): (BTreeSet<HostName>, _) = match flow.before {
             None => (established.into_iter().filter(is_broken).collect(), "before the first change"),

@@ -75,6 +75,7 @@ impl FlowState {
 
     /// Notes that the heartbeats of a host have arrived, up to this one.
     pub(super) fn confirm(&mut self, host: &HostName, last: WrittenHeartbeat) {
+        self.doubt = None;
         self.expected.insert(host.clone());
         self.working.insert(host.clone(), last);
     }

@@ -61,6 +61,22 @@ pub(super) fn is_wanted(
     members.any(|one| wanted(inventory, one, rule).is_some())
 }
 
+/// Whether each instance should have the value that its current generation declares.
+pub(super) fn is_unchanged(
+    platform: &Platform,
+    service: &DesiredService,
+    inventory: &Inventory,
+    rule: &LiveSetting,
+) -> bool {
+    service.instances.iter().filter_map(|id| platform.declared.get(id)).all(|one| {
+        let seen = seen(inventory, one);
+        let (Some(current), Some(should)) = (seen.and_then(|seen| seen.current), wanted(inventory, one, rule)) else {
+            return true;
+        };
+        value_in(one, rule, Some(current), seen) == Some(should)
+    })
+}
+
 /// A setting of a service that does not serve. It can't be asked, so the setting is written in any case.
 fn before_start(
     inventory: &Inventory,

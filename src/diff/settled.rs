@@ -68,6 +68,9 @@ pub(crate) fn unread_settings<'a>(
 ) -> BTreeMap<&'a Name, &'a String> {
     let Some(observed) = inventory.services.get(&service.name) else { return BTreeMap::new() };
     let live = service.module.live.iter().filter(|rule| live::is_wanted(platform, service, inventory, rule));
+    // An operator may have closed the API for the settings of an instance. That matters only when one of them changes.
+    let answers = observed.ready.values().chain(&observed.healthy).all(|verdict| !verdict.is_unknown());
+    let live = live.filter(|rule| !(rule.each && answers && live::is_unchanged(platform, service, inventory, rule)));
     let settings = service.module.settled.iter().map(|rule| &rule.setting).chain(live.map(|rule| &rule.setting));
     let why_unread = |setting: &Name| {
         let mut answers = std::iter::once(&observed.settings).chain(observed.own.values());

@@ -44,7 +44,7 @@ fn by_hand(platform: &Platform) -> Inventory {
 
 fn silent(inventory: &mut Inventory, host: &str) {
     let id = InstanceId::try_from(format!("zookeeper@{host}")).expect("an id");
-    let silent = Verdict::no("no answer within 3 s");
+    let silent = Verdict::unanswered("no answer within 3 s");
     for service in inventory.services.values_mut() {
         service.ready.insert(id.clone(), silent.clone());
         service.healthy = Some(silent.clone());
@@ -85,9 +85,14 @@ fn a_member_that_hangs_is_replaced_before_any_other_is_stopped() {
     let warned = |warning: &es_cluster::plan::Warning| warning.message.contains("zookeeper@node3 does not answer");
     assert!(made.warnings.iter().any(warned), "{:?}", made.warnings);
 
-    // With two of three voters there is no majority left to lose, so each is replaced on its own.
+    // Two of three voters may only be slow. With the waiver there is no majority left to lose, and each is replaced on its own.
     silent(&mut inventory, "node2");
-    let made = planned(&platform, &inventory);
+    let refused = planned(&platform, &inventory);
+    let unasked = refused.standing_refusals().find(|refusal| refusal.name.as_str() == "unasked").expect("a refusal");
+    let options =
+        PlanOptions { waivers: [(unasked.name.clone(), "they hang".to_owned())].into(), ..PlanOptions::default() };
+    let (made, _) = plan(&PlanInput { platform: &platform, inventory: &inventory, options: &options });
+    assert_eq!(check(&made, &platform, &inventory), vec![]);
     assert_eq!(disturbs(&made)[..2], [(Wave::Repair, "node2".to_owned()), (Wave::Repair, "node3".to_owned())]);
 }
 

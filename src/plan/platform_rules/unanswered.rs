@@ -118,9 +118,6 @@ impl<'p, 'a> AskedService<'p, 'a> {
         }
         let mut unread = unread_settings(input.platform, self.declared, input.inventory);
         unread.retain(|setting, _| !self.may_answer_after_run() && !self.keeper_may_answer_after_run(setting));
-        if self.can_do_without_live_settings() {
-            unread.retain(|setting, _| self.declared.module.settled.iter().any(|rule| rule.setting == **setting));
-        }
         let why = unread.values().next()?;
         let names: Vec<&str> = unread.keys().map(|setting| setting.as_str()).collect();
         let (names, service) = (names.join(", "), &self.declared.name);
@@ -129,13 +126,6 @@ impl<'p, 'a> AskedService<'p, 'a> {
             message,
             help: "try again if the service is only slow; with a waiver the setting may stay as it is".to_owned(),
         })
-    }
-
-    /// An operator may have closed the API for `live` settings. A warning is enough while the service answers otherwise, and
-    /// no instance gets new files without a restart.
-    fn can_do_without_live_settings(&self) -> bool {
-        !self.observed.ready.values().chain(&self.observed.healthy).any(Verdict::is_unknown)
-            && !self.selected().any(|facts| matches!(facts.level, ChangeLevel::Place | ChangeLevel::Reload))
     }
 
     /// Whether the plan repairs the service, or changes how it is asked. A refusal would then block the cure.

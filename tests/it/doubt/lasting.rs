@@ -80,6 +80,21 @@ fn an_unreadable_store_keeps_a_canary_back_and_blocks_no_repair() {
 }
 
 #[test]
+fn a_canary_follows_the_setting_that_has_made_heartbeats_readable() {
+    paused(async {
+        let (cluster, platform) = (flowing().await, edited(&[("/* queue */", r#"limit "small"; word "b";"#)]));
+        cluster.leave_unanswered([ReadTarget::Arrived]);
+        let cure = async {
+            while cluster.setting(&queue(), &name("limit")) != "small" {
+                sleep(Duration::from_secs(1)).await;
+            }
+            cluster.leave_unanswered([]);
+        };
+        tokio::join!(applied(&cluster, &platform), timeout(Duration::from_mins(10), cure)).0.assert_done();
+    });
+}
+
+#[test]
 fn a_plan_lists_its_heartbeat_gates_and_one_of_an_earlier_release_gets_them() {
     paused(async {
         let (cluster, platform) = (flowing().await, changed("queue"));

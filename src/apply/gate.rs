@@ -50,7 +50,7 @@ impl Run<'_> {
         }
         let wait = Wait { pauses: SOAK_EVERY..=*wait.pauses.end(), restarts: 0, ends: EarlyEnd::AtHalt, ..wait };
         let (mut soaked, mut answered_at, mut has_failed) = (Duration::ZERO, Some(Instant::now()), false);
-        let check = async || {
+        let mut check = async || {
             let verdict = self.ask_all(questions).await;
             let earlier = std::mem::replace(&mut answered_at, (!verdict.is_unknown()).then(Instant::now));
             soaked += answered_at.zip(earlier).map_or(Duration::ZERO, |(now, earlier)| now - earlier);
@@ -65,7 +65,12 @@ impl Run<'_> {
             }
             Err(if verdict.holds() { Unmet::not_yet("healthy so far") } else { verdict.into() })
         };
-        match self.wait_for(&wait, check).await {
+        let mut result = self.wait_for(&wait, &mut check).await;
+        // One request that hangs can use up the overtime. If answers have come back, the soak goes on once more.
+        if result.as_ref().is_err_and(|trouble| trouble.expiry.is_some() && !trouble.is_unanswered()) {
+            result = self.wait_for(&wait, &mut check).await;
+        }
+        match result {
             Err(trouble) if trouble.cause == Cause::Halted => Ok(()),
             result => result,
         }

@@ -1,9 +1,7 @@
 //! The backup of a service before a step without a way back.
 
-use super::run::Run;
-use super::step_error::{Cause, StepError};
-use super::subject::EventSubject;
-use super::wait::Wait;
+use super::report::{Cause, EventSubject, StepError};
+use super::run::{Run, Wait};
 use crate::host::Question;
 use crate::model::{BackupSection, BackupStage, ServiceName};
 use crate::plan::StepId;

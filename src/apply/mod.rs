@@ -1,92 +1,39 @@
 //! The executor: applies a finished plan to the hosts. It decides only what the plan leaves open by type (which
 //! instance of a batch is next), and reaches hosts and services only through [`crate::host::Connections`].
 
-mod after_stop;
 mod backup;
-mod budget;
-mod cancel;
-mod certificates;
-mod collect_report;
-mod commits;
-mod compared_version;
-mod crash_loop;
 mod dispatcher;
-mod events;
-mod failure_report;
-mod faults;
-mod flow_check;
-mod flow_end;
-mod flow_gate;
-mod flow_hosts;
-mod flow_report;
-mod flow_setting;
-mod flow_state;
-mod flow_wait;
-mod flow_watch;
-mod gate;
+mod flow;
 mod gates_command;
-mod health_checks;
-mod holds;
-mod hooks;
-mod journal;
-mod locks;
-mod log_cause;
-mod maintained_host;
+mod health;
+mod judge;
 mod maintenance;
-mod maintenance_choice;
-mod maintenance_safety;
-mod maintenance_turn;
-mod maintenance_work;
-mod mutation;
-mod next_instance;
-mod open_silences;
-mod outcome;
-mod processes;
-mod progress_watch;
 mod ready_steps;
-mod recent_answers;
-mod recreate;
-mod removal;
-mod retry;
+mod report;
 mod roll;
-mod roll_gates;
-mod rollback;
 mod run;
-mod sample;
-mod service_health;
-mod serving;
 mod settings;
-mod shared_checks;
-mod shared_readings;
 mod silences;
-mod slow_start;
 mod step;
-mod step_error;
-mod step_hosts;
-mod stop_judge;
-mod stop_limits;
-mod stop_safety;
-mod subject;
-mod wait;
-mod wave;
-mod wave_members;
 
-pub use cancel::Cancel;
-pub use events::{Event, EventKind, MeasuredWork, WaitProgress};
-pub use failure_report::FailureReport;
 pub use gates_command::gates;
+pub use report::{ApplyOutcome, Event, EventKind, EventSubject, FailureReport};
+pub use report::{HeartbeatReport, MeasuredWork, RunEnd, WaitProgress};
+pub use run::Cancel;
 #[cfg(not(feature = "mutants"))]
-use mutation::Mutation;
+use run::Mutation;
 #[cfg(feature = "mutants")]
-pub use mutation::Mutation;
-pub use outcome::{ApplyOutcome, HeartbeatReport, RunEnd};
-pub use subject::EventSubject;
+pub use run::Mutation;
 
+use crate::check::{Violation, check, check_maintenance};
 use crate::desired::Platform;
 use crate::host::{Claim, Connections};
 use crate::inventory::Inventory;
 use crate::pki::Signers;
-use crate::plan::{HeartbeatGates, MaintenancePlan, Plan};
+use crate::plan::{FORMAT, HeartbeatGates, MaintenancePlan, Plan};
+use maintenance::Maintenance;
+use report::end_of;
+use roll::Executor;
 use run::Run;
 use std::sync::Arc;
 use std::time::Duration;
@@ -155,12 +102,10 @@ pub async fn apply(
     if completed.is_some() {
         run.digest = plan.digest().into();
     }
-    let outcome = match end_without_steps(plan, platform).or_else(|| run.violations()) {
-        Some(end) => ApplyOutcome::new(end, 0, plan.steps.len()),
-        None => run.execute(plan.steps.len(), [], Box::pin(run.do_all_steps())).await,
-    };
-    run.tell(EventKind::Ended { outcome: Box::new(outcome.clone()) }).await;
-    outcome
+    let is_checked = !run.mutated(Mutation::CheckIgnored);
+    let refusal = || refusal_for(&check(run.plan, platform, inventory)).filter(|_| is_checked);
+    let executor = Executor::new(&run);
+    executor.conclude(end_without_steps(plan, platform).or_else(refusal), Box::pin(executor.do_all_steps())).await
 }
 
 /// Does a maintenance, or the rest of one. The future may be dropped at any moment: the next plan for the same request
@@ -175,48 +120,31 @@ pub async fn maintain(
     cancel: Cancel,
 ) -> ApplyOutcome {
     let plan = &maintenance.plan;
-    let run = Run::new(plan, platform, inventory, connections, &options, events, &cancel);
+    let mut run = Run::new(plan, platform, inventory, connections, &options, events, &cancel);
+    run.maintenance = Some(maintenance);
     // A host whose instances are all held has no step.
     let end = end_without_steps(plan, platform).filter(|end| *end != RunEnd::Done || maintenance.hosts.is_empty());
-    let outcome = match end.or_else(|| refusal_for(&crate::check::check_maintenance(plan, inventory))) {
-        Some(end) => ApplyOutcome::new(end, 0, plan.steps.len()),
-        None => Box::pin(run.maintain(maintenance)).await,
-    };
-    run.tell(EventKind::Ended { outcome: Box::new(outcome.clone()) }).await;
-    outcome
+    let end = end.or_else(|| refusal_for(&check_maintenance(plan, platform, inventory)));
+    let executor = &Executor::new(&run);
+    let turns = async { end_of(Maintenance { run: &run, executor, plan: maintenance }.do_all_turns().await) };
+    executor.conclude(end, Box::pin(turns)).await
 }
 
-impl Run<'_> {
-    /// The violations that the independent check finds in the plan.
-    fn violations(&self) -> Option<RunEnd> {
-        if self.mutated(Mutation::CheckIgnored) {
-            return None;
-        }
-        refusal_for(&crate::check::check(self.plan, self.platform, self.inventory))
-    }
-}
-
-fn refusal_for(violations: &[crate::check::Violation]) -> Option<RunEnd> {
+fn refusal_for(violations: &[Violation]) -> Option<RunEnd> {
     let why: Vec<String> = violations.iter().map(ToString::to_string).collect();
     (!why.is_empty()).then_some(RunEnd::Refused { why })
 }
 
 /// The end of a plan that may not be applied, or that has no steps.
 fn end_without_steps(plan: &Plan, platform: &Platform) -> Option<RunEnd> {
-    if plan.format != crate::plan::FORMAT || plan.cluster != platform.cluster {
-        let why = format!(
-            "the plan has format {} and is for cluster {}; expected format {} and cluster {}",
-            plan.format,
-            plan.cluster,
-            crate::plan::FORMAT,
-            platform.cluster
-        );
+    if plan.format != FORMAT || plan.cluster != platform.cluster {
+        let found = format!("the plan has format {} and is for cluster {}", plan.format, plan.cluster);
+        let why = format!("{found}; expected format {FORMAT} and cluster {}", platform.cluster);
         return Some(RunEnd::Wrong { why });
     }
     if plan.inputs != platform.inputs {
-        return Some(RunEnd::Stale {
-            why: "cluster.kdl, a module or cluster.lock has changed since the plan was made".to_owned(),
-        });
+        let why = "cluster.kdl, a module or cluster.lock has changed since the plan was made".to_owned();
+        return Some(RunEnd::Stale { why });
     }
     let why: Vec<String> =
         plan.standing_refusals().map(|refusal| format!("{}: {}", refusal.name, refusal.message)).collect();

@@ -17,7 +17,11 @@ pub(super) fn judge(plan: &Plan, platform: &Platform, violations: &mut Vec<Viola
     let interrupts =
         |roll: &Roll| recreated.contains(&roll.service) || platform.running_elsewhere.contains_key(&roll.instance);
     let is_canary = |step: &Step| {
-        step.wave == Some(Wave::Canary) && step.may_disturb_flow() && !step.kind.rolls().iter().any(interrupts)
+        let soaks = step.kind.rolls().iter().any(|roll| roll.has(|action| matches!(action, Action::Soak { .. })));
+        // A roll of a maintenance has no wave: each may be in the first turn.
+        step.wave.map_or(soaks, |wave| wave == Wave::Canary)
+            && step.may_disturb_flow()
+            && !step.kind.rolls().iter().any(interrupts)
     };
     let is_carrier = |roll: &Roll| {
         platform.declared.get(&roll.instance).and_then(Instance::carries).is_some()
@@ -29,6 +33,7 @@ pub(super) fn judge(plan: &Plan, platform: &Platform, violations: &mut Vec<Viola
         let lasts = step.reason.contains(&Reason::NotSettled) || step.reason.contains(&Reason::Overrides);
         let is_missing = match &step.kind {
             StepKind::Repair { service, setting, .. } => lasts && written.insert((service, setting)) && gate.is_none(),
+            StepKind::Undo { on_trial, .. } => *on_trial && gate.is_none(),
             _ if is_canary(step) => gate != Some(HeartbeatGate::Canary),
             kind => gate.is_none() && kind.rolls().iter().any(is_carrier),
         };

@@ -1,14 +1,15 @@
 //! A maintenance brings back every instance that it stops, as it was, and leaves those alone that an operator has stopped.
 //! Which hosts stop together is decided during the run, so budgets are judged there.
 
-use super::Violation;
+use super::{Violation, heartbeats};
+use crate::desired::Platform;
 use crate::inventory::{HoldKind, Inventory};
 use crate::plan::{Action, Plan};
 
 /// Everything that the plan of a maintenance breaks; nothing for a good one.
-pub fn check_maintenance(plan: &Plan, inventory: &Inventory) -> Vec<Violation> {
+pub fn check_maintenance(plan: &Plan, platform: &Platform, inventory: &Inventory) -> Vec<Violation> {
     let mut violations = Vec::new();
-    for (step, roll) in plan.steps.iter().flat_map(|step| step.kind.rolls().iter().map(move |roll| (step, roll))) {
+    for (step, roll) in plan.rolls() {
         let (step, instance) = (|| step.id.0.clone(), || roll.instance.clone());
         let host = inventory.hosts.get(&roll.instance.host).and_then(|host| host.seen());
         let hold = host.and_then(|host| host.instances.get(roll.instance.role.as_str())?.held.as_ref());
@@ -30,5 +31,6 @@ pub fn check_maintenance(plan: &Plan, inventory: &Inventory) -> Vec<Violation> {
             violations.push(Violation::GoesBackUnasked { step: step(), instance: instance() });
         }
     }
+    heartbeats::judge(plan, platform, &mut violations);
     violations
 }

@@ -239,7 +239,8 @@ impl JobRun<'_> {
                 let message = format!("{name} records that the platform is being destroyed; nothing was run");
                 return Err(CliError::with_help(message, "finish that: esapply destroy").exiting(Exit::Refused));
             }
-            let unfinished = host.undo.values().find(|record| self.job.needs.contains(&record.service));
+            let mut of_restarts = host.undo.values().filter(|record| record.trial.is_none());
+            let unfinished = of_restarts.find(|record| self.job.needs.contains(&record.service));
             if let Some(record) = unfinished {
                 let (service, setting) = (&record.service, &record.setting);
                 let message = format!("an interrupted rollout left {setting} of {service} changed; nothing was run");

@@ -164,7 +164,8 @@ fn left_behind(host: &DesiredHost, observed: &HostObservation, changes: &mut Vec
             service: record.service.clone(),
             host: host.name.clone(),
             record: name.clone(),
-            setting: record.setting.clone(),
+            setting: record.trial.as_ref().map_or(&record.setting, |trial| &trial.written).clone(),
+            on_trial: record.trial.is_some(),
             value: record.value.clone(),
         });
     }

@@ -141,8 +141,17 @@ pub enum Change {
     GoesBack { instance: InstanceId, to: Digest, software: Vec<String> },
     /// The service is not healthy.
     NotHealthy { service: ServiceName, says: String },
-    /// A setting of the service that an interrupted run left changed; it is restored.
-    UndoLeft { service: ServiceName, host: HostName, record: String, setting: Name, value: serde_json::Value },
+    /// A setting of the service that an interrupted run left changed; it is restored. One that is `on_trial` stays if
+    /// heartbeats arrive.
+    UndoLeft {
+        service: ServiceName,
+        host: HostName,
+        record: String,
+        setting: Name,
+        value: serde_json::Value,
+        #[serde(skip_serializing_if = "std::ops::Not::not", default)]
+        on_trial: bool,
+    },
     /// A setting of a service, or of one instance, is not as declared, or not as a finished rollout should leave it.
     Setting {
         service: ServiceName,

@@ -111,7 +111,9 @@ impl SettledValue {
     ) -> Option<Self> {
         // An undo record says which value will be restored; the last record of a setting is restored last.
         let undone = changes.iter().rev().find_map(|change| match change {
-            Change::UndoLeft { service: of, setting, value, .. } if *of == service.name && *setting == rule.setting => {
+            Change::UndoLeft { service: of, setting, value, on_trial: false, .. }
+                if *of == service.name && *setting == rule.setting =>
+            {
                 Some(value)
             }
             _ => None,

@@ -131,6 +131,7 @@ fn a_setting_that_an_undo_record_puts_back_is_not_repaired_as_well() {
         instance: id("store-hot@node2"),
         setting: name("moves"),
         value: "some".into(),
+        trial: None,
     };
     at(&mut before, "node2").undo.insert("store.moves.json".to_owned(), record);
     let (changes, _) = differences(&example_roles(), &before);

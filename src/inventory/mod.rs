@@ -50,7 +50,7 @@ pub use own_file::{declared_folder, folder_in, single_settings, unfit};
 pub use parse::parse;
 pub use printable::{is_hidden, printable, visible};
 pub use readings::{DiskUse, ValueReading};
-pub use records::{CurrentRun, Hold, HoldKind, UndoRecord};
+pub use records::{CurrentRun, Hold, HoldKind, SettingTrial, UndoRecord};
 pub use removed::FindModule;
 pub use request::{BadPath, OBSERVE_FUNCTIONS, request};
 pub use same_settings::{Difference, difference, reads_the_same};

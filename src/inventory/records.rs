@@ -98,10 +98,35 @@ pub enum HoldKind {
 pub struct UndoRecord {
     /// The service with the changed setting.
     pub service: ServiceName,
-    /// The instance whose restart needed the change.
+    /// The instance whose restart needed the change; for a trial, one of the service on this host.
     pub instance: InstanceId,
     /// The name of the setting in the module.
     pub setting: Name,
     /// The value before the change.
     pub value: serde_json::Value,
+    /// Set if the change is meant to stay. It is put back only if heartbeats do not arrive.
+    #[serde(skip_serializing_if = "Option::is_none", default)]
+    pub trial: Option<SettingTrial>,
+}
+
+/// The write of a declared setting that heartbeats have not judged yet.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SettingTrial {
+    /// The setting that was written. The one that takes it back may be another, its `undo`.
+    pub written: Name,
+    /// Whether it is a setting of the record's instance, and not of the whole service.
+    pub of_instance: bool,
+}
+
+impl UndoRecord {
+    /// The instance that has the setting; `None` if the whole service has it.
+    pub fn owner(&self) -> Option<&InstanceId> {
+        self.trial.as_ref().filter(|trial| trial.of_instance).map(|_| &self.instance)
+    }
+
+    /// Whether it is the trial of this setting.
+    pub fn is_trial_of(&self, service: &ServiceName, owner: Option<&InstanceId>, setting: &Name) -> bool {
+        let is_written = self.trial.as_ref().is_some_and(|trial| trial.written == *setting);
+        is_written && self.service == *service && self.owner() == owner
+    }
 }

@@ -1,8 +1,13 @@
 //! The steps that may disturb the flow of lines through a platform.
 
-use super::{Action, Plan, Roll, Step, StepKind, Wave};
+use super::{Action, Plan, Reason, Roll, Step, StepKind, Wave};
 
 impl Plan {
+    /// All rolls that it may do, each with its step.
+    pub fn rolls(&self) -> impl Iterator<Item = (&Step, &Roll)> {
+        self.steps.iter().flat_map(|step| step.kind.rolls().iter().map(move |roll| (step, roll)))
+    }
+
     /// Whether a run of it counts heartbeats. A destruction ends the flow.
     pub fn may_disturb_flow(&self) -> bool {
         self.destroys().is_none() && self.steps.iter().any(Step::may_disturb_flow)
@@ -15,9 +20,15 @@ impl Plan {
 }
 
 impl Step {
-    /// Whether it changes a process or a setting.
+    /// Whether it stops or starts an instance of a service with the strategy `recreate`.
+    pub fn recreates(&self) -> bool {
+        self.reason.contains(&Reason::Recreate)
+    }
+
+    /// Whether it changes a process or a setting, or judges a setting that a lost run has changed.
     pub fn may_disturb_flow(&self) -> bool {
-        matches!(self.kind, StepKind::Repair { .. }) || self.kind.rolls().iter().any(Roll::may_disturb_flow)
+        matches!(self.kind, StepKind::Repair { .. } | StepKind::Undo { on_trial: true, .. })
+            || self.kind.rolls().iter().any(Roll::may_disturb_flow)
     }
 }
 

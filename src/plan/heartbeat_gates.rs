@@ -74,6 +74,7 @@ impl<'a> GateWalk<'a> {
                 };
                 (lasts && self.written.insert((service, setting))).then_some(gate)
             }
+            StepKind::Undo { on_trial: true, .. } => Some(HeartbeatGate::Canary),
             StepKind::Gate { gate: GateKind::Healthy, members, .. } => {
                 members.iter().any(|id| carries(self.platform, id)).then_some(HeartbeatGate::Carried)
             }

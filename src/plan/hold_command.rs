@@ -60,7 +60,7 @@ fn concerns_command(input: &PlanInput<'_>, change: &Change) -> bool {
     match change {
         Change::Held { instance, .. } | Change::Lapsed { instance, .. } => is_selected(instance),
         Change::Unobserved { .. } => true,
-        Change::UndoLeft { service, .. } => is_undone(service),
+        Change::UndoLeft { service, on_trial: false, .. } => is_undone(service),
         _ => false,
     }
 }

@@ -31,6 +31,7 @@ pub(super) fn add(
         is_late(change, service) || is_after_rollout(change, service) || is_before_start(known, change, service)
     };
     let early = known.changes.iter().filter(|change| !has_own_turn(change) && !deletes(known, change));
+    let early = early.filter(|change| !is_written_again(known, change));
     let mut drafts: Vec<StepDraft> = early.clone().filter_map(|change| service_draft(change, service)).collect();
     drafts.extend(majority::early(&known.input, service, up));
     drafts.extend(known.changes.iter().filter_map(|change| keeping_draft(known, change, service)));
@@ -39,6 +40,17 @@ pub(super) fn add(
     sequence.one_by_one(drafts);
     add_by_instance(by_instance, service, up, sequence);
     has_steps
+}
+
+/// Whether it is the trial of a setting that is not as declared. The step that writes the setting ends its trial, so a
+/// correction does not wait for a verdict on the value that it replaces.
+fn is_written_again(known: &Known<'_>, change: &Change) -> bool {
+    let Change::UndoLeft { host, record, .. } = change else { return false };
+    let Some(record) = known.input.host(host).and_then(|seen| seen.undo.get(record)) else { return false };
+    known.changes.iter().any(|other| match other {
+        Change::Setting { service, instance, setting, .. } => record.is_trial_of(service, instance.as_ref(), setting),
+        _ => false,
+    })
 }
 
 /// Adds the steps of single instances, with a gate after the first instance and after the last.
@@ -138,10 +150,11 @@ pub(super) fn is_after_rollout(change: &Change, service: &DesiredService) -> boo
 /// The step for a setting of the service as a whole.
 pub(super) fn service_draft(change: &Change, service: &DesiredService) -> Option<StepDraft> {
     match change {
-        Change::UndoLeft { service: name, host, record, setting, .. } if *name == service.name => {
+        Change::UndoLeft { service: name, host, record, setting, on_trial, .. } if *name == service.name => {
             let (host, record) = (host.clone(), record.clone());
-            let id = format!("undo {record} on {host}");
-            let kind = StepKind::Undo { host, record, service: name.clone(), setting: setting.clone() };
+            let id = format!("{} {record} on {host}", if *on_trial { "judge" } else { "undo" });
+            let kind =
+                StepKind::Undo { host, record, service: name.clone(), setting: setting.clone(), on_trial: *on_trial };
             Some(StepDraft::new(id, kind, vec![Reason::Leftover]))
         }
         Change::Setting { service: name, instance: None, setting, repair, .. }
@@ -188,7 +201,7 @@ pub(super) fn can_be_set(input: &PlanInput<'_>, name: &ServiceName) -> bool {
 /// The steps that restore what an interrupted run left changed in selected services.
 pub(super) fn undo_drafts(known: &Known<'_>) -> Vec<StepDraft> {
     let draft = |change: &Change| match change {
-        Change::UndoLeft { service, .. } if can_be_set(&known.input, service) => {
+        Change::UndoLeft { service, on_trial: false, .. } if can_be_set(&known.input, service) => {
             service_draft(change, known.input.platform.services.get(service)?)
         }
         _ => None,

@@ -113,8 +113,15 @@ pub enum StepKind {
     /// Does nothing. It stands between two large groups of steps, so that not every step of the second group has to
     /// name every step of the first.
     Barrier,
-    /// Restores a setting that an interrupted run left changed.
-    Undo { host: HostName, record: String, service: ServiceName, setting: Name },
+    /// Restores a setting that an interrupted run left changed. One that is `on_trial` stays if heartbeats arrive.
+    Undo {
+        host: HostName,
+        record: String,
+        service: ServiceName,
+        setting: Name,
+        #[serde(skip_serializing_if = "std::ops::Not::not", default)]
+        on_trial: bool,
+    },
     /// Changes a setting of a service, or of one instance.
     Repair {
         service: ServiceName,

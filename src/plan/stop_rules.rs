@@ -125,7 +125,7 @@ fn checked_after_restore(steps: &[Step]) -> BTreeSet<&InstanceId> {
     let mut restored_services = BTreeSet::new();
     let mut instances = BTreeSet::new();
     for step in steps {
-        if let StepKind::Undo { service, .. } = &step.kind {
+        if let StepKind::Undo { service, on_trial: false, .. } = &step.kind {
             restored_services.insert(service);
         }
         for roll in step.kind.rolls() {

@@ -183,9 +183,10 @@ pub(super) fn change_line<'a>(change: &Change, diffs: &Diffs<'a>) -> ChangeLine<
             line('~', &parts.join(", "))
         }
         Change::NotHealthy { says, .. } => line('!', &format!("not healthy: {}", printable(says, LONGEST))),
-        Change::UndoLeft { service, setting, value, .. } => {
+        Change::UndoLeft { service, setting, value, on_trial, .. } => {
             let value = printable(&value.to_string(), LONGEST);
-            line('!', &format!("an interrupted run left {setting} of {service} changed; it is set back to {value}"))
+            let state = if *on_trial { "on trial; unless heartbeats arrive," } else { "changed;" };
+            line('!', &format!("an interrupted run left {setting} of {service} {state} it is set back to {value}"))
         }
         Change::Setting { setting, observed, repair, .. } => {
             let repair = printable(&repair.to_string(), LONGEST);

@@ -25,6 +25,11 @@ pub(super) fn group(step: &Step) -> Option<StepGroup<'_>> {
             let note = "named by --purge; deleted data can't be restored".to_owned();
             StepGroup::without_instances(GroupKind::Purge, head, None, note)
         }
+        StepKind::Undo { host, service, setting, on_trial: true, .. } => {
+            let head = format!("end the trial of {setting} of {service}");
+            let note = format!("an interrupted run wrote it; {host} has its earlier value");
+            StepGroup::without_instances(GroupKind::Setting, head, Some(service), note)
+        }
         StepKind::Undo { host, service, setting, .. } => {
             let head = format!("restore {setting} of {service}");
             let note = format!("an interrupted run changed it; {host} has its original value");

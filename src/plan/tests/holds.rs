@@ -230,6 +230,7 @@ fn repeating_an_interrupted_stop_restores_changed_settings() {
         instance: id("store-hot@node2"),
         setting: name("moves"),
         value: "all".into(),
+        trial: None,
     };
     at(&mut before, "node2").undo.insert("store.moves.json".to_owned(), record);
     let (plan, _, text) = checked(&example_roles(), &before, &asking(Request::Stop, &["store-hot@node2"]));

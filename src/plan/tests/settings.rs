@@ -86,6 +86,7 @@ fn leftover_settings_are_restored_before_any_rollout() {
         instance: id("store-hot@node2"),
         setting: name("moves"),
         value: "all".into(),
+        trial: None,
     };
     at(&mut before, "node2").undo.insert("store.moves.json".to_owned(), record);
     kill(&mut before, "store-hot@node2");

@@ -69,6 +69,7 @@ async fn an_incomplete_input_changes_nothing() {
             instance: one.id.clone(),
             setting: Name::new("allocation").expect("name"),
             value: serde_json::json!("all"),
+            trial: None,
         };
         let size = serde_json::to_vec(&record).expect("JSON").len();
         let undo = || Op::WriteUndo { host: host(), name: "allocation.json".to_owned(), record: record.clone() };

@@ -260,6 +260,7 @@ async fn records_are_kept_seen_and_removed() {
         instance: one.id.clone(),
         setting: Name::new("allocation").expect("name"),
         value: serde_json::json!({"a": "it's \"x\"\n"}),
+        trial: None,
     };
     let held = Hold {
         by: "me".to_owned(),

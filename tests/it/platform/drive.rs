@@ -316,7 +316,7 @@ pub(crate) fn drift(cluster: &SimCluster, platform: &Platform, drift: Drift) {
 fn undo_left(machine: &mut SimMachine, service: &ServiceName, instance: &InstanceId) {
     let (service, instance, value) = (service.clone(), instance.clone(), Value::Null);
     let name = format!("{service}.{}.json", setting());
-    machine.undo.insert(name, UndoRecord { service, instance, setting: setting(), value });
+    machine.undo.insert(name, UndoRecord { service, instance, setting: setting(), value, trial: None });
 }
 
 /// The lasting state in comparable words: without pids, times and journals.

@@ -3,237 +3,56 @@
 //! A plan leaves the executor one choice ([`StepKind::PickNext`]), because the leader is known only during the run.
 //! What the plan leaves out, and why, is in the [`PlanReport`] beside it.
 //!
-//! `commands.rs` is the entry, and `planner.rs` the page to read first.
+//! Read `commands/planner.rs` first. Each folder imports only those above it:
+//!
+//! | folder | job | state |
+//! | --- | --- | --- |
+//! | `data` | the plan, its steps and its saved form | `Plan` |
+//! | `known` | changes, and the facts about each instance | `Known` |
+//! | `rules` | refusals and warnings | `Safety` |
+//! | `service` | the steps of one service | `Service` |
+//! | `steps` | the steps on hosts, and the order of all steps | `AllRounds` |
+//! | `requirements` | what instances need of their hosts | `RequirementTable` |
+//! | `commands` | the plan of each command | `PlanParts` |
+//! | `maintenance` | the plan of `esapply maintain` | `MaintenancePlan` |
 
-mod action;
-mod action_kind;
-mod adoptions;
-mod after_rollout;
-mod all_rounds;
-mod backups;
-mod budget;
-mod certificate_rules;
-mod certificates;
-mod collect_facts;
 mod commands;
-mod consequences;
-mod current_files;
 mod data;
-mod deletions;
-mod descriptions;
-mod destroy;
-mod disks;
-mod expected_waves;
-mod facts;
-mod failed_rules;
-mod faults;
-mod fingerprint;
-mod flow;
-mod heartbeat_gates;
-mod hold_command;
-mod host_requirements;
-mod host_rules;
 mod input;
-mod job_deletions;
 mod known;
 mod maintenance;
 mod maintenance_request;
-mod maintenance_rules;
-mod majority;
-mod member_lists;
-mod members;
-mod membership;
-mod native_code;
-mod notes;
-mod objections;
-mod outage;
-mod overrides;
-mod parts;
-mod planner;
-mod platform_rules;
-mod predict;
-mod provide;
-mod reason;
-mod recreate;
-mod rehearsal;
-mod releases;
-mod removal;
-mod removed;
-mod report;
-mod request;
-mod request_rules;
-mod requirement_check;
-mod requirement_messages;
-mod roll;
-mod rollback;
-mod round_steps;
-mod safety;
-mod saved;
+mod requirements;
+mod rules;
 mod sequence;
 mod service;
-mod service_steps;
-mod settings;
-mod singleton;
-mod staging;
-mod start_command;
-mod starts;
-mod step;
-mod stop_command;
-mod stop_rules;
-mod summary;
+mod steps;
 #[cfg(test)]
 pub(crate) mod tests;
-mod together;
-mod unfinished_destroy;
-mod unfinished_maintenance;
-mod versions;
-mod wave_size;
-mod waves;
 
-pub use action::Action;
-pub use action_kind::ActionKind;
-pub use budget::{Budget, Voters};
 pub use commands::plan;
-pub use expected_waves::ExpectedWaves;
-pub use faults::health_waiver;
-pub use fingerprint::{Fingerprint, Reliance, Stale};
-pub use heartbeat_gates::{HeartbeatGate, HeartbeatGates};
-pub use host_requirements::requirement_checks;
+pub use commands::rehearsal::{rehearsal, rehearsal_on};
+pub use data::action::Action;
+pub use data::action_kind::ActionKind;
+pub use data::expected_waves::ExpectedWaves;
+pub use data::fingerprint::{Fingerprint, Reliance, Stale};
+pub use data::heartbeat_gates::{HeartbeatGate, HeartbeatGates};
+pub use data::members::Members;
+pub use data::reason::{FileSetting, Reason, Refusal, Summary, Warning};
+pub use data::report::{Note, PlanReport, WhyStays};
+pub use data::requirement_check::{RequirementCheck, RequirementState};
+pub use data::saved::{BadPlan, Provenance, Saved};
+pub use data::step::{CertificateSource, Deletion, GateKind, PickRule, Roll, Step, StepId, StepKind, Wave};
+pub use data::together::Together;
+pub use data::{FORMAT, LaterRound, Outcome, Plan};
 pub use input::{CommitOrder, PlanInput, PlanOptions, Request, Target, UnknownTarget};
+pub use known::predict::running_instance;
 pub use maintenance::{MaintenancePlan, plan_maintenance};
 pub use maintenance_request::{MaintenanceRequest, MaintenanceWork};
-pub use members::Members;
-pub use predict::running_instance;
-pub use reason::{FileSetting, Reason, Refusal, Summary, Warning};
-pub use rehearsal::{rehearsal, rehearsal_on};
-pub use report::{Note, PlanReport, WhyStays};
-pub use requirement_check::{RequirementCheck, RequirementState};
-pub use saved::{BadPlan, Provenance, Saved};
-pub use singleton::declared_twice;
-pub use step::{CertificateSource, Deletion, GateKind, PickRule, Roll, Step, StepId, StepKind, Wave};
-pub use stop_rules::PhaseRule;
-pub use together::Together;
+pub use requirements::requirement_checks;
+pub use rules::budget::{Budget, Voters};
+pub use rules::faults::health_waiver;
+pub use rules::singleton::declared_twice;
+pub use rules::stops::PhaseRule;
 
 pub use crate::diff::{TlsChanges, rounds};
-
-use crate::desired::Inputs;
-use crate::diff::{Change, FileDiff};
-use crate::model::{HostName, InstanceId, Name, ServiceName};
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
-use std::collections::BTreeMap;
-use std::sync::Arc;
-
-/// Version of the JSON form.
-pub const FORMAT: u32 = 6;
-
-/// What the tool will do, and in which order.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
-#[serde(remote = "Self")] // so that reading one can look up its lists of members
-#[must_use = "a plan does nothing until it is shown or applied"]
-pub struct Plan {
-    /// [`FORMAT`].
-    pub format: u32,
-    /// The cluster's name.
-    pub cluster: Name,
-    /// Digests of the files that it was made from.
-    pub inputs: Inputs,
-    /// What it relies on at each host. It is compared again just before the host's first step.
-    pub fingerprints: BTreeMap<HostName, Fingerprint>,
-    /// Lists of instances that steps name by their number here.
-    pub members: Vec<Arc<[InstanceId]>>,
-    /// Steps, each after those that it needs.
-    pub steps: Vec<Step>,
-    /// Where the run waits for heartbeats. Absent without a flow, and in the plans of earlier releases.
-    #[serde(skip_serializing_if = "Option::is_none", default)]
-    pub heartbeats: Option<HeartbeatGates>,
-    /// Everything that differs.
-    pub changes: Vec<Change>,
-    /// Unified diffs of files.
-    pub diffs: Vec<FileDiff>,
-    /// The further rounds of a version change that needs several phases.
-    #[serde(skip_serializing_if = "Vec::is_empty", default)]
-    pub later: Vec<LaterRound>,
-    /// Why it may not be applied; empty when it may.
-    pub refusals: Vec<Refusal>,
-    /// What the operator should know; nothing is refused for it.
-    pub warnings: Vec<Warning>,
-    /// Counts for the first and last line.
-    pub summary: Summary,
-}
-
-/// A further round over some services, after the one before it.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
-pub struct LaterRound {
-    /// The phase of each of the services.
-    pub phases: BTreeMap<ServiceName, Name>,
-    /// What it changes.
-    pub changes: Vec<Change>,
-    /// Unified diffs of files.
-    pub diffs: Vec<FileDiff>,
-}
-
-/// What a plan means for the exit code of the program that shows it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Outcome {
-    /// Nothing differs: applying would write nothing.
-    Nothing,
-    /// There is something to do.
-    Changes,
-    /// Hosts that it is about could not be observed, and that is not waived.
-    Unobserved,
-    /// A safety rule refuses it, and is not waived.
-    Refused,
-}
-
-impl Serialize for Plan {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        Self::serialize(self, serializer)
-    }
-}
-
-impl<'de> Deserialize<'de> for Plan {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let mut plan = Self::deserialize(deserializer)?;
-        let unknown = |number| serde::de::Error::custom(format!("there is no list {number} in `members`"));
-        member_lists::resolve(&mut plan).map_err(unknown)?;
-        Ok(plan)
-    }
-}
-
-impl Plan {
-    /// The refusals that are not waived.
-    pub fn standing_refusals(&self) -> impl Iterator<Item = &Refusal> {
-        self.refusals.iter().filter(|refusal| refusal.waived.is_none())
-    }
-
-    /// Whether the operator has waived a refusal.
-    pub fn waives(&self, name: &str) -> bool {
-        self.refusals.iter().any(|refusal| refusal.name.as_str() == name && refusal.waived.is_some())
-    }
-
-    /// Whether a step deletes data that a service keeps until then.
-    pub fn deletes_data(&self) -> bool {
-        self.steps.iter().any(|step| !step.deletes.is_empty())
-    }
-
-    /// Whether it may be applied: no refusal stands.
-    pub fn applyable(&self) -> bool {
-        self.standing_refusals().next().is_none()
-    }
-
-    /// What it means for the exit code, by the rank of the exit codes.
-    pub fn outcome(&self) -> Outcome {
-        let unobserved = |refusal: &Refusal| refusal.name.as_str() == Refusal::UNOBSERVED;
-        if self.standing_refusals().any(|refusal| !unobserved(refusal)) {
-            Outcome::Refused
-        } else if !self.applyable() {
-            Outcome::Unobserved
-        } else if self.steps.is_empty() {
-            Outcome::Nothing
-        } else {
-            Outcome::Changes
-        }
-    }
-}

@@ -18,6 +18,7 @@ use super::*;
 use crate::desired::Platform;
 use crate::inventory::Inventory;
 use crate::model::{Digest, OnChange};
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use world::*;
 

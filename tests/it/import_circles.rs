@@ -5,7 +5,7 @@ use petgraph::algo::tarjan_scc;
 use petgraph::graph::{DiGraph, NodeIndex};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A module's place: `plan`, `step` for `src/plan/step.rs`.
+/// A module's place: `plan`, `input` for `src/plan/input.rs`.
 type ModulePath = Vec<String>;
 
 fn module_path(file: &str) -> ModulePath {

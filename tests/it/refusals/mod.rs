@@ -15,6 +15,7 @@ mod versions;
 use crate::apply::store_changed;
 use crate::golden;
 use crate::platform::drive::{How, apply_plan, observe, paused, plan_of};
+use crate::tidy::rust_files;
 use cases::{Case, Says};
 use es_cluster::history::{Journal, JournalText};
 use es_cluster::plan::Refusal;
@@ -145,13 +146,7 @@ fn every_waiver_is_in_the_journal() {
 /// The name of each refusal of the planner is a constant, so that the test above knows it.
 #[test]
 fn the_planner_refuses_by_names_that_are_listed() {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/plan");
-    for entry in fs::read_dir(folder).expect("src/plan").flatten().filter(|entry| entry.path().is_file()) {
-        let text = fs::read_to_string(entry.path()).expect("text");
-        assert!(
-            !text.contains("refuse(\""),
-            "{:?}: a name in quotes; make it a constant of `Refusal::ALL`",
-            entry.path()
-        );
+    for (file, text) in rust_files("src/plan") {
+        assert!(!text.contains("refuse(\""), "{file}: a name in quotes; make it a constant of `Refusal::ALL`");
     }
 }

@@ -1,0 +1,94 @@
+//! The rules about the platform as a whole, which do not depend on the order of steps. Missing observations count as
+//! unsafe.
+
+use crate::inventory::{Doubt, Observation, Truth};
+use crate::model::{HostName, ServiceName};
+use crate::plan::known::Known;
+use crate::plan::rules::{
+    Safety, adoptions, certificates, data, disks, failed_rules, hosts, requests, singleton, unanswered,
+    unfinished_maintenance, versions,
+};
+use crate::plan::service::{membership, removal};
+use crate::plan::steps::{deletions, descriptions, unfinished_destroy};
+use crate::plan::{PlanInput, Refusal, Request};
+use std::collections::BTreeSet;
+
+pub(in crate::plan) fn judge(known: &Known<'_>, safety: &mut Safety) {
+    unfinished_destroy::judge(&known.input, safety);
+    unfinished_maintenance::warn(&known.input, safety);
+    descriptions::judge(&known.input, safety);
+    unobserved_hosts(known, safety);
+    unprobed_instances(known, safety);
+    unanswered::judge(known, safety);
+    data::judge(known, safety);
+    certificates::judge(known, safety);
+    disks::judge(known, safety);
+    adoptions::judge(known, safety);
+    deletions::judge(known, safety);
+    versions::judge(known, safety);
+    failed_rules::judge(known, safety);
+    hosts::judge(&known.input, safety);
+    membership::judge(known, safety);
+    removal::judge(known, safety);
+    singleton::judge(&known.input, safety);
+    requests::judge(known, safety);
+}
+
+/// The rules for `stop` and `release`, which change nothing that is declared.
+pub(in crate::plan) fn judge_hold_command(known: &Known<'_>, safety: &mut Safety) {
+    unfinished_destroy::judge(&known.input, safety);
+    unobserved_hosts(known, safety);
+    if known.input.options.request == Some(Request::Stop) {
+        unprobed_instances(known, safety);
+        unanswered::judge(known, safety);
+    }
+}
+
+/// Refuses to plan while a host with an instance of a selected service could not be observed.
+fn unobserved_hosts(known: &Known<'_>, safety: &mut Safety) {
+    let input = &known.input;
+    let services: BTreeSet<&ServiceName> = known.selected().map(|facts| &facts.declared.service).collect();
+    let by_host = known.by_host();
+    let has_selected_service = |host: &HostName| {
+        by_host.get(host).into_iter().flatten().any(|facts| services.contains(&facts.declared.service))
+    };
+    let hosts = input.platform.hosts.values().filter(|host| !host.idle).map(|host| &host.name);
+    for host in hosts.filter(|host| !input.options.without.contains(*host)) {
+        if input.options.only.is_empty() || has_selected_service(host) {
+            refuse_unobserved(input, host, safety);
+        }
+    }
+}
+
+/// Refuses to plan if this host could not be observed.
+pub(in crate::plan) fn refuse_unobserved(input: &PlanInput<'_>, host: &HostName, safety: &mut Safety) {
+    let why = match input.inventory.hosts.get(host) {
+        Some(Observation::Seen(_)) => return,
+        Some(Observation::Unseen(unseen)) => unseen.why.as_str(),
+        None => "it was not looked at",
+    };
+    let help = format!(
+        "bring the host back, or plan without it: --without {host}; if it is lost, give {host} the address of a new \
+         machine"
+    );
+    safety.refuse(Refusal::UNOBSERVED, format!("{host} could not be observed: {why}"), &help);
+}
+
+/// Refuses to change running instances that can't be probed: whether they are up is not known.
+fn unprobed_instances(known: &Known<'_>, safety: &mut Safety) {
+    for facts in known.selected() {
+        let Some(running) = facts.running().filter(|running| !running.stranger) else { continue };
+        let service = known.input.inventory.services.get(&facts.declared.service);
+        let ready = service.and_then(|service| service.ready.get(facts.id()));
+        let Some(verdict) = ready.filter(|verdict| verdict.truth == Truth::Unknown(Doubt::Rejected)) else { continue };
+        let changes = running.restart_generation != facts.declared.restart_generation || facts.switch;
+        let help = if changes {
+            "this plan changes how it is probed: declare the old way too (`previous` of a secret, both CAs in one \
+             file), or replace it as if it were down: --waive unasked=\"…\""
+        } else {
+            "its configuration is up to date, so compare the secret, the certificate and the CA on this machine with \
+             those on the host"
+        };
+        safety.refuse(Refusal::UNASKED, format!("{} can't be probed: {}", facts.id(), verdict.says), help);
+    }
+}

@@ -1,0 +1,94 @@
+//! Finds scheduled jobs that will delete more than until now. A job's `job.json` on its hosts has the limits that it runs
+//! with.
+
+use super::Known;
+use super::consequences::has_run;
+use super::facts::Facts;
+use crate::desired::{DesiredFile, JobDeletion};
+use crate::inventory::printable;
+use crate::model::InstanceId;
+use crate::plan::Deletion;
+use serde::Deserialize;
+use std::collections::BTreeMap;
+
+const RECORD: &str = "/job.json";
+
+/// Longest text of a host, in characters.
+const LONGEST: usize = 100;
+
+/// The part of `job.json` that matters here.
+#[derive(Debug, Deserialize)]
+struct RecordedJob {
+    role: String,
+    job: String,
+    /// Absent if the job's module did not say what it deletes.
+    deletes: Option<Vec<JobDeletion>>,
+}
+
+/// What the jobs of an instance delete once it has its declared files. A new platform has nothing to delete.
+pub(in crate::plan) fn find(known: &Known<'_>) -> BTreeMap<InstanceId, Vec<Deletion>> {
+    let schedulers: Vec<&Facts<'_>> =
+        known.instances.values().filter(|facts| facts.declared.module.scheduled_jobs().is_some()).collect();
+    if !schedulers.iter().any(|facts| facts.switch) || !known.instances.values().any(has_run) {
+        return BTreeMap::new();
+    }
+    // A job that is new on a host is compared with the same job on another one.
+    let mut first_hosts: BTreeMap<&str, &Facts<'_>> = BTreeMap::new();
+    for facts in &schedulers {
+        for path in facts.observed.iter().flat_map(|observed| observed.files.keys()) {
+            first_hosts.entry(path).or_insert(facts);
+        }
+    }
+    let of_instance = |facts: &&Facts<'_>| {
+        let records = facts.declared.files.iter().filter(|file| file.path().ends_with(RECORD));
+        let deletions = records.flat_map(|record| {
+            let has_job = facts.observed.is_some_and(|observed| observed.files.contains_key(record.path()));
+            let earlier = if has_job { Some(*facts) } else { first_hosts.get(record.path()).copied() };
+            of_job(facts, record, earlier)
+        });
+        (facts.id().clone(), deletions.collect())
+    };
+    let is_switched = |facts: &&&Facts<'_>| facts.switch && facts.target == facts.declared.content_generation;
+    schedulers.iter().filter(is_switched).map(of_instance).collect()
+}
+
+/// What one job deletes, and did not where it has run `earlier`.
+fn of_job(facts: &Facts<'_>, record: &DesiredFile, earlier: Option<&Facts<'_>>) -> Vec<Deletion> {
+    let Ok(declared) = serde_json::from_str::<RecordedJob>(&record.content) else { return Vec::new() };
+    let recorded = earlier.and_then(|earlier| recorded(earlier, record.path())?.deletes);
+    let folder = record.path().trim_end_matches(RECORD);
+    let until_now = |limit: &JobDeletion| match (earlier, &recorded) {
+        (None, _) => Some("none".to_owned()),
+        (_, Some(recorded)) => match recorded.iter().find(|old| old.what == limit.what) {
+            Some(old) => (limit.limit < old.limit).then(|| format!("those {}", printable(&old.says, LONGEST))),
+            None => Some("none".to_owned()),
+        },
+        (Some(earlier), None) => {
+            is_changed(earlier, &format!("{folder}/files/{}", limit.file)).then(|| "not recorded".to_owned())
+        }
+    };
+    let deletion = |limit: &JobDeletion| {
+        let (role, job) = (&declared.role, &declared.job);
+        let what = format!(
+            "{} {}, at the next run of {role}/{job} (until now: {})",
+            limit.what,
+            limit.says,
+            until_now(limit)?
+        );
+        Some(Deletion { rule: format!("{role}/{job}"), instance: Some(facts.id().clone()), what, amount: None })
+    };
+    declared.deletes.iter().flatten().filter_map(deletion).collect()
+}
+
+/// The record in the current generation. A host sends its text only where it is not the declared one.
+fn recorded(facts: &Facts<'_>, path: &str) -> Option<RecordedJob> {
+    let observed = facts.observed?.files.get(path)?;
+    let same = || facts.declared.files.iter().find(|file| file.sha256 == observed.sha256).map(|file| &*file.content);
+    serde_json::from_str(observed.content.as_deref().or_else(same)?).ok()
+}
+
+/// Whether a file of the current generation is another one than the declared.
+fn is_changed(facts: &Facts<'_>, path: &str) -> bool {
+    let observed = facts.observed.and_then(|observed| observed.files.get(path)).map(|file| file.sha256);
+    observed != facts.declared.files.iter().find(|file| file.path() == path).map(|file| file.sha256)
+}

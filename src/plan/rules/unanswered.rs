@@ -1,0 +1,153 @@
+//! Refuses a plan that would have to guess: an instance does not answer, or a setting can't be read.
+
+use super::Safety;
+use super::budget::{Budget, Voters};
+use crate::desired::DesiredService;
+use crate::diff::unread_settings;
+use crate::inventory::{Doubt, ServiceObservation, Truth, Verdict};
+use crate::model::{InstanceId, Name};
+use crate::plan::known::facts::{ChangeLevel, Facts, InstanceState};
+use crate::plan::known::{Known, removed};
+use crate::plan::{Refusal, Request};
+use std::collections::BTreeSet;
+
+/// How many instances a message names.
+const NAMED: usize = 5;
+
+pub(in crate::plan) fn judge(known: &Known<'_>, safety: &mut Safety) {
+    let services = known.input.platform.services.values();
+    for service in services.filter_map(|declared| AskedService::of(known, declared)) {
+        // A silent instance explains the unread settings, too.
+        let cause = service.silent_instances().or_else(|| service.silent_removal());
+        if let Some(MissingAnswer { message, help }) = cause {
+            safety.refuse(Refusal::UNASKED, message, &help);
+        } else if let Some(MissingAnswer { message, help }) = service.unread() {
+            safety.refuse(Refusal::SETTING_UNREAD, message, &help);
+        }
+    }
+}
+
+struct MissingAnswer {
+    message: String,
+    help: String,
+}
+
+struct AskedService<'p, 'a> {
+    known: &'p Known<'a>,
+    declared: &'p DesiredService,
+    observed: &'p ServiceObservation,
+}
+
+impl<'p, 'a> AskedService<'p, 'a> {
+    fn of(known: &'p Known<'a>, declared: &'p DesiredService) -> Option<Self> {
+        Some(Self { known, declared, observed: known.input.inventory.services.get(&declared.name)? })
+    }
+
+    fn selected(&self) -> impl Iterator<Item = &Facts<'a>> {
+        self.known.of_service(self.declared).filter(|facts| self.known.selects(facts))
+    }
+
+    fn why_silent(&self, id: &InstanceId) -> Option<&str> {
+        self.observed.ready.get(id).filter(|verdict| verdict.is_unanswered()).map(|verdict| verdict.says.as_str())
+    }
+
+    /// Instances that do not answer, and that the plan would do more to than wait for.
+    fn silent_instances(&self) -> Option<MissingAnswer> {
+        let options = self.known.input.options;
+        let is_touched = |facts: &&Facts<'_>| options.request == Some(Request::Stop) || facts.level > ChangeLevel::Wait;
+        let is_silent = |facts: &&Facts<'_>| facts.runs_unready() && self.why_silent(facts.id()).is_some();
+        let silent: Vec<&Facts<'_>> = self.selected().filter(is_touched).filter(is_silent).collect();
+        let first = silent.first()?;
+        let help = if silent.len() > 1 {
+            "they may only be slow, so try again; with a waiver they count as down, and may stop together".to_owned()
+        } else if options.waives(Refusal::UNASKED) || !self.can_spare(first) {
+            "it may only be slow, and its service can't spare it, so try again; with a waiver it counts as down"
+                .to_owned()
+        } else if self.may_go_first(first) {
+            return None;
+        } else {
+            format!("it may only be slow, so try again; if it hangs, run `esapply --only {}` first", first.id())
+        };
+        let names: Vec<String> = silent.iter().take(NAMED).map(|facts| facts.id().to_string()).collect();
+        let more = if silent.len() > NAMED { format!(" and {} more", silent.len() - NAMED) } else { String::new() };
+        let message = format!("the state of {}{more} is unknown: {}", names.join(", "), self.why_silent(first.id())?);
+        Some(MissingAnswer { message, help })
+    }
+
+    /// A silent instance changes before all others, whatever the order of tiers and leaders. Silence alone is no reason
+    /// for that: the operator must ask for it, or the instance is in the middle of a change or an adoption.
+    fn may_go_first(&self, facts: &Facts<'_>) -> bool {
+        let options = self.known.input.options;
+        let is_asked_for = options.request.is_some() || (!options.only.is_empty() && self.selected().count() == 1);
+        is_asked_for
+            || facts.on_trial()
+            || facts.has_failed()
+            || facts.running().is_some_and(|running| running.stranger)
+    }
+
+    /// Whether budget and quorum have room for its stop, if it serves and no other silent instance does.
+    fn can_spare(&self, silent: &Facts<'_>) -> bool {
+        let (known, service) = (self.known, self.declared);
+        let is_repaired = |facts: &Facts<'_>| !facts.is_unanswered() && !facts.needs_nothing() && known.selects(facts);
+        let will_be_up = |facts: &&Facts<'_>| facts.id() == silent.id() || facts.is_up() || is_repaired(facts);
+        let up: BTreeSet<InstanceId> =
+            known.of_service(service).filter(will_be_up).map(|facts| facts.id().clone()).collect();
+        let budget = Budget::new(&service.module.rolling, &service.instances);
+        let down = service.instances.iter().filter(|id| !up.contains(id)).chain([silent.id()]);
+        budget.used_by(down) <= budget.allowed
+            && (!silent.declared.votes || Voters::of(known, service, &up).spare() > 0)
+    }
+
+    /// A removed instance that is not up is stopped without a safety check.
+    fn silent_removal(&self) -> Option<MissingAnswer> {
+        let input = &self.known.input;
+        let removed = removed::selected(input, self.declared);
+        let mut leaving = removed.iter().filter(|_| input.options.request.is_none());
+        let (id, says) = leaving.find_map(|one| Some((one.id(), self.why_silent(one.id())?)))?;
+        let help = "it may only be slow, so try again; with a waiver it is removed as if it were down".to_owned();
+        Some(MissingAnswer { message: format!("the state of {id} is unknown: {says}"), help })
+    }
+
+    /// Settings for which the plan may lack a step.
+    fn unread(&self) -> Option<MissingAnswer> {
+        let input = &self.known.input;
+        // A rejection has its own refusal. A command such as `start` is not about settings, and may be urgent.
+        let rejects = self.observed.ready.values().any(|verdict| verdict.truth == Truth::Unknown(Doubt::Rejected));
+        if rejects || input.options.request.is_some() || self.selected().next().is_none() {
+            return None;
+        }
+        let mut unread = unread_settings(input.platform, self.declared, input.inventory);
+        unread.retain(|setting, _| !self.may_answer_after_run() && !self.keeper_may_answer_after_run(setting));
+        let why = unread.values().next()?;
+        let names: Vec<&str> = unread.keys().map(|setting| setting.as_str()).collect();
+        let (names, service) = (names.join(", "), &self.declared.name);
+        let message = format!("{names} of {service} could not be read, so the plan may lack a step: {why}");
+        Some(MissingAnswer {
+            message,
+            help: "try again if the service is only slow; with a waiver the setting may stay as it is".to_owned(),
+        })
+    }
+
+    /// Whether the plan repairs the service, or changes how it is asked. A refusal would then block the cure.
+    fn may_answer_after_run(&self) -> bool {
+        let healthy = self.observed.healthy.as_ref();
+        let (is_healthy, is_unhealthy) = (healthy.is_some_and(Verdict::holds), healthy.is_some_and(Verdict::fails));
+        self.selected().filter(|facts| !facts.needs_nothing()).any(|facts| {
+            let is_repaired = matches!(facts.state, InstanceState::Down | InstanceState::NotReady)
+                || (facts.is_unanswered() && self.may_go_first(facts))
+                || (!is_healthy && facts.on_trial());
+            let is_asked_otherwise = facts.upgrade.is_some()
+                || self.known.input.platform.running_elsewhere.contains_key(facts.id())
+                || facts.running().is_some_and(|running| running.stranger);
+            is_unhealthy || is_repaired || is_asked_otherwise
+        })
+    }
+
+    /// The same for another service that keeps the setting.
+    fn keeper_may_answer_after_run(&self, setting: &Name) -> bool {
+        let used = self.declared.module.settings.get(setting).and_then(|setting| setting.read.probe.of.as_ref());
+        let name = used.and_then(|used| self.selected().find_map(|facts| facts.declared.used_service(used)));
+        let keeper = name.and_then(|name| Self::of(self.known, self.known.input.platform.services.get(&name)?));
+        keeper.is_some_and(|keeper| keeper.may_answer_after_run())
+    }
+}

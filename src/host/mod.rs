@@ -80,9 +80,7 @@ pub trait Host: Send + Sync {
     /// Observes everything in one request.
     async fn observe(&self, wanted: &ObservationRequest) -> Result<HostObservation, HostError>;
     /// Finds processes that were started by hand, with a request of [`crate::inventory::seek_request`].
-    async fn seek(&self, _request: &str) -> Result<Vec<FoundProcess>, HostError> {
-        Ok(Vec::new())
-    }
+    async fn seek(&self, request: &str) -> Result<Vec<FoundProcess>, HostError>;
     /// Does one operation.
     async fn run(&self, op: &Op) -> Result<(), HostError>;
     /// The requests for the keys that were made last for an instance.
@@ -101,18 +99,11 @@ pub trait Host: Send + Sync {
     /// Reads journals of earlier runs below a prefix, the oldest first. The list may be empty.
     async fn journals(&self, prefix: &str, wanted: &WantedJournals) -> Result<Vec<JournalText>, HostError>;
     /// Runs a job to its end. An error of kind `Stop` when its limit passes, or when it already runs.
-    async fn job(&self, host: &DesiredHost, _job: &DesiredJob, _dry_run: bool) -> Result<JobEnd, HostError> {
-        let message = "this host can't run jobs".to_owned();
-        Err(HostError { host: host.name.clone(), kind: FailureKind::Stop, message })
-    }
+    async fn job(&self, host: &DesiredHost, job: &DesiredJob, dry_run: bool) -> Result<JobEnd, HostError>;
     /// What the program that runs scheduled jobs reports of them; empty before its first report.
-    async fn job_report(&self, _prefix: &str, _role: &RoleId) -> Result<String, HostError> {
-        Ok(String::new())
-    }
+    async fn job_report(&self, prefix: &str, role: &RoleId) -> Result<String, HostError>;
     /// The disk of each folder; `None` for one that does not exist.
-    async fn disk_use(&self, _folders: &[&str]) -> Result<Vec<Option<DiskUse>>, HostError> {
-        Ok(Vec::new())
-    }
+    async fn disk_use(&self, folders: &[&str]) -> Result<Vec<Option<DiskUse>>, HostError>;
     /// The state of the command of a maintenance, and what it has printed from this byte on.
     async fn command_progress(&self, prefix: &str, from: u64) -> Result<CommandProgress, HostError>;
     /// Takes the host's lock, held until the guard is dropped or this program ends.
@@ -228,27 +219,19 @@ pub trait Services: Send + Sync {
     async fn ask(&self, question: &Question) -> Verdict;
     /// The same services for one look at them. It keeps its answers for all its questions, so a check that is repeated needs
     /// a new one. `None`: they share nothing.
-    fn for_one_look(&self) -> Option<Arc<dyn Services>> {
-        None
-    }
+    fn for_one_look(&self) -> Option<Arc<dyn Services>>;
     /// Members that fail what `healthy` asks of each one.
-    async fn unhealthy(&self, _service: &ServiceName, _members: &[InstanceId]) -> BTreeSet<InstanceId> {
-        BTreeSet::new()
-    }
+    async fn unhealthy(&self, service: &ServiceName, members: &[InstanceId]) -> BTreeSet<InstanceId>;
     /// What has one of the module's faults, and why, in one line; `None` if nothing has it.
-    async fn fault(&self, _service: &ServiceName, _fault: &Name) -> Result<Option<String>, String> {
-        Ok(None)
-    }
+    async fn fault(&self, service: &ServiceName, fault: &Name) -> Result<Option<String>, String>;
     /// From now on the gates accept what has this fault now.
-    async fn accept_fault(&self, _service: &ServiceName, _fault: &Name) -> Result<(), String> {
-        Ok(())
-    }
+    async fn accept_fault(&self, service: &ServiceName, fault: &Name) -> Result<(), String>;
     /// From now on this fault blocks no gate.
-    fn ignore_fault(&self, _service: &ServiceName, _fault: &Name) {}
+    fn ignore_fault(&self, service: &ServiceName, fault: &Name);
     /// Notes the instances as the phases of a run leave them.
-    fn expect_phases(&self, _instances: Vec<Arc<Instance>>) {}
+    fn expect_phases(&self, instances: Vec<Arc<Instance>>);
     /// Notes that an instance was switched to a generation: its ports may have changed.
-    fn switched(&self, _instance: &InstanceId, _to: Digest) {}
+    fn switched(&self, instance: &InstanceId, to: Digest);
     /// Reads a setting of the module from the first member that answers.
     async fn read_setting(&self, service: &ServiceName, setting: &Name) -> Result<serde_json::Value, String>;
     /// Writes a setting of the module.
@@ -259,18 +242,14 @@ pub trait Services: Send + Sync {
         value: &serde_json::Value,
     ) -> Result<(), String>;
     /// Reads a setting that each instance has for itself.
-    async fn read_own_setting(&self, instance: &InstanceId, setting: &Name) -> Result<serde_json::Value, String> {
-        Err(format!("{instance} has no setting {setting} of its own"))
-    }
+    async fn read_own_setting(&self, instance: &InstanceId, setting: &Name) -> Result<serde_json::Value, String>;
     /// Writes a setting that each instance has for itself.
     async fn write_own_setting(
         &self,
         instance: &InstanceId,
         setting: &Name,
-        _value: &serde_json::Value,
-    ) -> Result<(), String> {
-        Err(format!("{instance} has no setting {setting} of its own"))
-    }
+        value: &serde_json::Value,
+    ) -> Result<(), String>;
     /// Sends the request of the `index`-th hook of a list.
     async fn call(&self, instance: &InstanceId, when: HookTime, index: usize) -> Result<(), String>;
     /// What is still to be moved away from an instance before its removal.
@@ -278,23 +257,15 @@ pub trait Services: Send + Sync {
     /// Why that does not get less, if the module knows.
     async fn why_data_remains(&self, instance: &InstanceId, left: &[serde_json::Value]) -> Option<String>;
     /// The work that is left during a wait, as far as the module knows it.
-    async fn work_left(&self, _awaited: &AwaitedWork) -> WorkLeft {
-        WorkLeft::default()
-    }
+    async fn work_left(&self, awaited: &AwaitedWork) -> WorkLeft;
     /// The reader of heartbeats; `None` if these services have none.
-    fn heartbeats(&self) -> Option<&dyn Heartbeats> {
-        None
-    }
+    fn heartbeats(&self) -> Option<&dyn Heartbeats>;
     /// Lines for `esplan status`.
     async fn status(&self, service: &ServiceName) -> Vec<String>;
     /// The named values for `esplan status`.
-    async fn status_values(&self, _service: &ServiceName) -> Vec<ValueReading> {
-        Vec::new()
-    }
+    async fn status_values(&self, service: &ServiceName) -> Vec<ValueReading>;
     /// Makes, extends or ends a silence. Returns its id; `None` if it has ended, or if the module's rule makes none.
-    async fn silence(&self, _request: &SilenceRequest) -> Result<Option<String>, String> {
-        Ok(None)
-    }
+    async fn silence(&self, request: &SilenceRequest) -> Result<Option<String>, String>;
 }
 
 /// The way to all hosts and services.

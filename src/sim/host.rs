@@ -4,14 +4,14 @@ use super::faults::{FaultTime, GenerationFault, ReadTarget};
 use super::machine::SimMachine;
 use super::trace::Effect;
 use super::{SimCluster, observe};
-use crate::desired::{DesiredHost, DesiredTool, Instance};
+use crate::desired::{DesiredHost, DesiredJob, DesiredTool, Instance};
 use crate::history::JournalText;
 use crate::host::{
-    Claim, CommandProgress, FailureKind, Host, HostError, LockGuard, LogQuery, LogReader, ObservationRequest, Op,
-    ProcessState, ProcessWatch, SigningRequests, ToolStreams, WantedJournals,
+    Claim, CommandProgress, FailureKind, Host, HostError, JobEnd, LockGuard, LogQuery, LogReader, ObservationRequest,
+    Op, ProcessState, ProcessWatch, SigningRequests, ToolStreams, WantedJournals,
 };
-use crate::inventory::HostObservation;
-use crate::model::HostName;
+use crate::inventory::{DiskUse, FoundProcess, HostObservation};
+use crate::model::{HostName, RoleId};
 use async_trait::async_trait;
 use std::time::Duration;
 use tokio::time::sleep;
@@ -182,6 +182,23 @@ impl Host for SimHost {
         machine.lock = Some((number, claim.clone()));
         world.note(Effect::Locked { host: self.name.clone() });
         Ok(Box::new(SimLock { host: self.name.clone(), number, cluster: self.cluster.clone() }))
+    }
+
+    async fn seek(&self, _: &str) -> Result<Vec<FoundProcess>, HostError> {
+        Ok(Vec::new())
+    }
+
+    async fn job(&self, host: &DesiredHost, _: &DesiredJob, _: bool) -> Result<JobEnd, HostError> {
+        let message = "this host can't run jobs".to_owned();
+        Err(HostError { host: host.name.clone(), kind: FailureKind::Stop, message })
+    }
+
+    async fn job_report(&self, _: &str, _: &RoleId) -> Result<String, HostError> {
+        Ok(String::new())
+    }
+
+    async fn disk_use(&self, _: &[&str]) -> Result<Vec<Option<DiskUse>>, HostError> {
+        Ok(Vec::new())
     }
 }
 

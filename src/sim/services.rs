@@ -4,12 +4,14 @@ use super::SimCluster;
 use super::faults::{FaultTime, ReadTarget};
 use super::placement::{PLACEMENT_RULE, keeps_enough_copies};
 use super::trace::Effect;
+use crate::desired::Instance;
 use crate::host::{AwaitedWork, Heartbeats, HookTime, Question, Services, SilenceRequest, WorkLeft};
-use crate::inventory::Verdict;
-use crate::model::{BackupSection, BackupStage, InstanceId, Name, ServiceName};
+use crate::inventory::{ValueReading, Verdict};
+use crate::model::{BackupSection, BackupStage, Digest, InstanceId, Name, ServiceName};
 use async_trait::async_trait;
 use serde_json::Value;
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 /// The services of the simulated platform.
 pub(super) struct SimServices {
@@ -175,6 +177,36 @@ impl Services for SimServices {
         let members = world.members.iter().filter(|(_, member)| member.service == *service);
         let (all, up) = members.fold((0, 0), |(all, up), (id, _)| (all + 1, up + usize::from(ready.contains(id))));
         vec![format!("{up} of {all} serve")]
+    }
+
+    fn for_one_look(&self) -> Option<Arc<dyn Services>> {
+        None
+    }
+
+    async fn fault(&self, _: &ServiceName, _: &Name) -> Result<Option<String>, String> {
+        Ok(None)
+    }
+
+    async fn accept_fault(&self, _: &ServiceName, _: &Name) -> Result<(), String> {
+        Ok(())
+    }
+
+    fn ignore_fault(&self, _: &ServiceName, _: &Name) {}
+
+    fn expect_phases(&self, _: Vec<Arc<Instance>>) {}
+
+    fn switched(&self, _: &InstanceId, _: Digest) {}
+
+    async fn read_own_setting(&self, instance: &InstanceId, setting: &Name) -> Result<Value, String> {
+        Err(format!("{instance} has no setting {setting} of its own"))
+    }
+
+    async fn write_own_setting(&self, instance: &InstanceId, setting: &Name, _: &Value) -> Result<(), String> {
+        Err(format!("{instance} has no setting {setting} of its own"))
+    }
+
+    async fn status_values(&self, _: &ServiceName) -> Vec<ValueReading> {
+        Vec::new()
     }
 }
 

@@ -5,14 +5,17 @@ use crate::platform::drive::{How, converge, observe, paused, settle};
 use crate::scenarios::platform_of;
 use async_trait::async_trait;
 use es_cluster::apply::{self, Cancel, EventKind};
-use es_cluster::desired::Platform;
-use es_cluster::host::{Connections, HookTime, Host, Question, Services};
-use es_cluster::inventory::{Inventory, Verdict};
-use es_cluster::model::{HostName, InstanceId, Name, ServiceName};
+use es_cluster::desired::{Instance, Platform};
+use es_cluster::host::{
+    AwaitedWork, Connections, Heartbeats, HookTime, Host, Question, Services, SilenceRequest, WorkLeft,
+};
+use es_cluster::inventory::{Inventory, ValueReading, Verdict};
+use es_cluster::model::{Digest, HostName, InstanceId, Name, ServiceName};
 use es_cluster::plan::{Plan, PlanInput, PlanOptions, plan};
 use es_cluster::render;
 use es_cluster::sim::{Behaviour, Effect, SimCluster};
 use serde_json::Value;
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::{Arc, Mutex};
 
@@ -133,6 +136,42 @@ impl Services for NotingStore {
 
     async fn status(&self, _: &ServiceName) -> Vec<String> {
         Vec::new()
+    }
+
+    fn for_one_look(&self) -> Option<Arc<dyn Services>> {
+        None
+    }
+
+    async fn unhealthy(&self, _: &ServiceName, _: &[InstanceId]) -> BTreeSet<InstanceId> {
+        BTreeSet::new()
+    }
+
+    fn expect_phases(&self, _: Vec<Arc<Instance>>) {}
+
+    fn switched(&self, _: &InstanceId, _: Digest) {}
+
+    async fn read_own_setting(&self, instance: &InstanceId, setting: &Name) -> Result<Value, String> {
+        Err(format!("{instance} has no setting {setting} of its own"))
+    }
+
+    async fn write_own_setting(&self, instance: &InstanceId, setting: &Name, _: &Value) -> Result<(), String> {
+        Err(format!("{instance} has no setting {setting} of its own"))
+    }
+
+    async fn work_left(&self, _: &AwaitedWork) -> WorkLeft {
+        WorkLeft::default()
+    }
+
+    fn heartbeats(&self) -> Option<&dyn Heartbeats> {
+        None
+    }
+
+    async fn status_values(&self, _: &ServiceName) -> Vec<ValueReading> {
+        Vec::new()
+    }
+
+    async fn silence(&self, _: &SilenceRequest) -> Result<Option<String>, String> {
+        Ok(None)
     }
 }
 

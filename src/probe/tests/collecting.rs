@@ -1,18 +1,19 @@
 //! One look at all services.
 
 use super::support::{asking, expr, gate, get, http_in_turn, id, module, name, platform_of, service};
-use crate::host::{HookTime, Question, Services};
+use crate::desired::Instance;
+use crate::host::{AwaitedWork, Heartbeats, HookTime, Question, Services, SilenceRequest, WorkLeft};
 use crate::inventory::{
     HostObservation, InstanceObservation, NotObserved, Observation, ProcessObservation, Running, ServiceObservation,
-    Verdict,
+    ValueReading, Verdict,
 };
 use crate::model::{Digest, HostName, InstanceId, Module, Name, Repair, ServiceName, Settled};
 use crate::probe::questioning::{LAST_TURN, QUESTIONS, SLOW_READ};
 use crate::probe::{LOOK_WITHIN, observe_services};
 use async_trait::async_trait;
 use serde_json::{Value, json};
-use std::collections::BTreeMap;
-use std::sync::Mutex;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use tokio::time::Instant;
 
@@ -70,6 +71,52 @@ impl Services for Noted {
     async fn status(&self, service: &ServiceName) -> Vec<String> {
         self.note(format!("status {service}")).await;
         vec!["fine".to_owned()]
+    }
+
+    fn for_one_look(&self) -> Option<Arc<dyn Services>> {
+        None
+    }
+
+    async fn unhealthy(&self, _: &ServiceName, _: &[InstanceId]) -> BTreeSet<InstanceId> {
+        BTreeSet::new()
+    }
+
+    async fn fault(&self, _: &ServiceName, _: &Name) -> Result<Option<String>, String> {
+        Ok(None)
+    }
+
+    async fn accept_fault(&self, _: &ServiceName, _: &Name) -> Result<(), String> {
+        Ok(())
+    }
+
+    fn ignore_fault(&self, _: &ServiceName, _: &Name) {}
+
+    fn expect_phases(&self, _: Vec<Arc<Instance>>) {}
+
+    fn switched(&self, _: &InstanceId, _: Digest) {}
+
+    async fn read_own_setting(&self, instance: &InstanceId, setting: &Name) -> Result<Value, String> {
+        Err(format!("{instance} has no setting {setting} of its own"))
+    }
+
+    async fn write_own_setting(&self, instance: &InstanceId, setting: &Name, _: &Value) -> Result<(), String> {
+        Err(format!("{instance} has no setting {setting} of its own"))
+    }
+
+    async fn work_left(&self, _: &AwaitedWork) -> WorkLeft {
+        WorkLeft::default()
+    }
+
+    fn heartbeats(&self) -> Option<&dyn Heartbeats> {
+        None
+    }
+
+    async fn status_values(&self, _: &ServiceName) -> Vec<ValueReading> {
+        Vec::new()
+    }
+
+    async fn silence(&self, _: &SilenceRequest) -> Result<Option<String>, String> {
+        Ok(None)
     }
 }
 

@@ -29,7 +29,8 @@ FILES = {
     "tests/live/by_the_book.rs": "use crate::{lab, pages::page};\n#[test]\nfn follows() {}",
     "tests/live/renewal.rs": '#[test]\n#[ignore = "long"]\nfn leg_1() {}\n#[test]\nfn leg_2() {}',
 }
-GROUPS = ["unit", "it-crashes", "it-properties", "it-rest", "backup", "by_the_book", "renewal::leg_1", "renewal::leg_2"]
+IT_GROUPS = ["it-crashes", "it-doubt", "it-properties", "it-rest"]
+GROUPS = ["unit", *IT_GROUPS, "backup", "by_the_book", "renewal::leg_1", "renewal::leg_2"]
 
 
 def wait_for(condition):
@@ -100,12 +101,12 @@ class AcceptTest(unittest.TestCase):
         daemon = Path("/proc", (self.notes / "daemon").read_text().strip())
         wait_for(lambda: not daemon.exists())
         self.let("backup", "")
-        self.assertEqual(self.accept("--due"), GROUPS[4:])
+        self.assertEqual(self.accept("--due"), GROUPS[5:])
 
     def test_a_failure_ends_no_run_and_stays_due(self):
         self.accept()
         self.let("it-rest", "echo the cause; exit 1")
-        self.assertEqual(self.accept("it", "renewal", code=1), GROUPS[1:4] + GROUPS[6:])
+        self.assertEqual(self.accept("it", "renewal", code=1), IT_GROUPS + GROUPS[-2:])
         self.assertIn("the cause", self.printed)
         self.accept("--list", code=1)
         self.assertRegex(self.printed, r"FAILED .* it-rest")

@@ -9,7 +9,10 @@ use crate::inventory::{HeartbeatArrivals, HeartbeatRange};
 use crate::model::HostName;
 use crate::plan::StepId;
 use std::collections::{BTreeMap, BTreeSet};
-use tokio::time::Instant;
+use tokio::time::{Duration, Instant, sleep};
+
+/// How long an interrupted run may take for its count.
+const AFTER_INTERRUPT: Duration = Duration::from_secs(5);
 
 /// The heartbeats of each host.
 type SentByHost = BTreeMap<HostName, Vec<SentHeartbeats>>;
@@ -23,11 +26,27 @@ impl FlowWatch<'_> {
 
     /// Counts the heartbeats of the run.
     pub(crate) async fn report(&self, end: &RunEnd) -> HeartbeatReport {
-        let hosts = self.hosts();
-        let last = self.read_last(&hosts).await.last;
+        let impatience = async {
+            self.run.cancel.requested().await;
+            sleep(AFTER_INTERRUPT).await;
+            let count = HeartbeatCount { sent: self.sent_in_all(), ..HeartbeatCount::default() };
+            HeartbeatReport { count, notes: vec!["the interrupt has ended their count".to_owned()] }
+        };
+        tokio::select! {
+            biased;
+            report = self.count_arrivals(end) => report,
+            report = impatience => report,
+        }
+    }
+
+    fn sent_in_all(&self) -> u64 {
+        self.state().sent.values().flatten().map(|one| one.range.size()).fold(0, u64::saturating_add)
+    }
+
+    async fn count_arrivals(&self, end: &RunEnd) -> HeartbeatReport {
+        let last = self.read_last(&self.hosts()).await.last;
         let sent = self.state().sent.clone();
-        let total = sent.values().flatten().map(|one| one.range.size()).fold(0, u64::saturating_add);
-        let mut count = HeartbeatCount { sent: total, ..HeartbeatCount::default() };
+        let mut count = HeartbeatCount { sent: self.sent_in_all(), ..HeartbeatCount::default() };
         let mut notes = Vec::new();
         match self.await_last(&sent, &self.recovering(end)).await {
             Ok(arrivals) => {

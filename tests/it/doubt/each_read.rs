@@ -1,16 +1,17 @@
-//! Each read of a scenario in turn fails, hangs, or answers late. The run still ends as the faultless one does.
+//! Each read of a scenario in turn fails, hangs, or answers late. The run still ends as the faultless one does, or is
+//! refused because a host was not observed.
 
 use crate::heartbeats::flow;
 use crate::leaving::{look, moved, redeclare};
-use crate::platform::drive::{How, apply_plan, converged, paused, plan_of, settle};
+use crate::maintenance::fleet::Fleet;
+use crate::platform::drive::{How, converge, converged, paused, settle};
 use crate::platform::spec::{Change, Spec, example};
 use crate::platform::zoned::Zoned;
 use crate::random::size;
+use es_cluster::apply::ApplyOutcome;
 use es_cluster::desired::Platform;
-use es_cluster::host::Connections as _;
 use es_cluster::model::InstanceId;
-use es_cluster::probe::observe_services;
-use es_cluster::sim::{Behaviour, Effect, Faults, FlowCause, FlowPart, GenerationFault, ReadFault, SimCluster};
+use es_cluster::sim::{Behaviour, Effect, Faults, FlowCause, FlowPart, GenerationFault, ReadFault, SimCluster, Traced};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -46,40 +47,81 @@ impl Scenario {
         Self { faults: faults(&platform), cluster, platform }
     }
 
-    /// Asks the services, plans and applies. Also returns the number of reads. A host that can't be observed refuses the
-    /// plan, so hosts are observed before the faults begin.
-    async fn run(mut self, reads: BTreeMap<usize, ReadFault>) -> (Harm, usize) {
-        let mut inventory = look(&self.cluster, &mut self.platform).await;
+    /// Observes, plans and applies.
+    async fn run(mut self, reads: BTreeMap<usize, ReadFault>) -> (Harm, SimCluster) {
+        look(&self.cluster, &mut self.platform).await;
         let Self { cluster, platform, faults } = self;
         cluster.set_faults(Faults { reads, ..faults });
-        inventory.services = observe_services(&platform, &inventory.hosts, &*cluster.services()).await;
-        let (plan, _) = plan_of(&platform, &inventory);
-        let run = apply_plan(&cluster, &platform, &inventory, plan, &How::default()).await;
+        let run = converge(&cluster, &platform, &How::default()).await;
+        (Harm::of(run.outcome.expect("the controller lives"), &run.trace), cluster)
+    }
+}
+
+impl Harm {
+    const REFUSED: Self = Self { exit_code: 7, stops: BTreeMap::new(), rolled_back: Vec::new(), fewest_serving: None };
+
+    fn of(outcome: ApplyOutcome, trace: &[Traced]) -> Self {
         let mut stops = BTreeMap::new();
-        for traced in &run.trace {
+        for traced in trace {
             if let Effect::Stop { instance, .. } = &traced.effect {
                 *stops.entry(instance.clone()).or_default() += 1;
             }
         }
-        let fewest_serving = run.trace.iter().map(|traced| traced.ready.len()).min();
-        let outcome = run.outcome.expect("the controller lives");
-        (
-            Harm { exit_code: outcome.exit_code(), stops, rolled_back: outcome.rolled_back, fewest_serving },
-            cluster.reads(),
-        )
+        let fewest_serving = trace.iter().map(|traced| traced.ready.len()).min();
+        Self { exit_code: outcome.exit_code(), stops, rolled_back: outcome.rolled_back, fewest_serving }
     }
 }
 
 fn sweep(exit_code: u8, scenario: impl AsyncFn() -> Scenario) {
-    let run = |reads| paused(Box::pin(async { scenario().await.run(reads).await }));
-    let (faultless, reads) = run(BTreeMap::new());
+    sweep_runs(exit_code, async |reads| scenario().await.run(reads).await);
+}
+
+fn sweep_runs(exit_code: u8, run: impl AsyncFn(BTreeMap<usize, ReadFault>) -> (Harm, SimCluster)) {
+    let run = |reads| paused(Box::pin(run(reads)));
+    let (faultless, cluster) = run(BTreeMap::new());
     assert_eq!(faultless.exit_code, exit_code, "{faultless:?}");
+    let (reads, hosts) = (cluster.reads(), cluster.hosts().len());
     let stride = size(reads.div_ceil(SAMPLE), 1);
     for (place, fault) in [ReadFault::Fails, ReadFault::Hangs, ReadFault::IsLate].into_iter().enumerate() {
         for read in (place * stride / 3..reads).step_by(stride) {
-            assert_eq!(run([(read, fault)].into()).0, faultless, "read {read} of {reads} {fault:?}");
+            let harm = run([(read, fault)].into()).0;
+            // The first reads observe the hosts.
+            let may_be_refused = read < hosts && !matches!(fault, ReadFault::IsLate);
+            if !may_be_refused || harm != Harm::REFUSED {
+                assert_eq!(harm, faultless, "read {read} of {reads} {fault:?}");
+            }
         }
     }
+}
+
+#[test]
+fn a_first_start() {
+    sweep(0, async || {
+        let platform = flow::edited(&[]);
+        Scenario { cluster: SimCluster::new(&platform, Behaviour::default(), 1), platform, faults: Faults::default() }
+    });
+}
+
+#[test]
+fn the_start_of_a_dead_voter() {
+    sweep(0, async || {
+        let scenario = Scenario::of_spec(Spec::clone).await;
+        scenario.cluster.kill(&flow::id("alpha-a", "node2"));
+        scenario
+    });
+}
+
+#[test]
+fn a_maintenance() {
+    sweep_runs(0, async |reads| {
+        let mut spec = example();
+        spec.services.truncate(1);
+        spec.services[0].rules = true;
+        let fleet = Fleet::of(&spec).await;
+        let run = fleet.run(Faults { reads, ..Faults::default() }).await;
+        let outcome = ApplyOutcome::new(run.end.expect("the controller lives"), 0, 0);
+        (Harm::of(outcome, &run.trace), fleet.cluster)
+    });
 }
 
 #[test]

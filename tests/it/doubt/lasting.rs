@@ -7,7 +7,7 @@ use crate::platform::spec::example;
 use es_cluster::apply::Cancel;
 use es_cluster::check::{Violation, check};
 use es_cluster::plan::{HeartbeatGates, Plan, PlanInput, PlanOptions, Request, Target, plan};
-use es_cluster::sim::{Behaviour, Faults, FlowPart, GenerationFault, ReadTarget, SimCluster};
+use es_cluster::sim::{Behaviour, Faults, FlowPart, GenerationFault, ReadFault, ReadTarget, SimCluster};
 use std::time::Duration;
 use tokio::time::{sleep, timeout};
 
@@ -179,6 +179,25 @@ fn a_setting_that_hangs_fails_by_the_clock_or_ends_at_an_interrupt() {
             );
         });
     }
+}
+
+#[test]
+fn an_interrupt_ends_the_reads_before_a_change_at_once() {
+    paused(async {
+        let (cluster, cancel, platform) = (flowing().await, Cancel::new(), changed("queue"));
+        cluster.declare(&platform);
+        let inventory = observe(&cluster, &platform).await;
+        // The first three reads begin the count of heartbeats.
+        cluster
+            .set_faults(Faults { reads: (3..99).map(|read| (read, ReadFault::Hangs)).collect(), ..Faults::default() });
+        let (plan, how) = (plan_of(&platform, &inventory).0, How::interrupted(cancel.clone()));
+        let (run, ()) = tokio::join!(apply_plan(&cluster, &platform, &inventory, plan, &how), async {
+            sleep(Duration::from_secs(5)).await;
+            cancel.request();
+        });
+        let took = run.events.last().expect("an end").at;
+        assert!(run.exit_code() == 130 && took < Duration::from_secs(15), "{:?} after {took:?}", run.end());
+    });
 }
 
 #[test]

@@ -2,3 +2,4 @@
 
 mod each_read;
 mod lasting;
+mod trials;

@@ -18,18 +18,18 @@ use std::time::Duration;
 use tokio::sync::mpsc;
 
 /// A simulated platform with hosts that may be rebooted, and rules that judge sets.
-pub(super) struct Fleet {
-    pub(super) cluster: SimCluster,
-    pub(super) platform: Platform,
+pub(crate) struct Fleet {
+    pub(crate) cluster: SimCluster,
+    pub(crate) platform: Platform,
     pub(super) request: MaintenanceRequest,
     pub(super) options: PlanOptions,
 }
 
 /// One run. `end` is `None` when its controller died.
-pub(super) struct Maintained {
-    pub(super) end: Option<RunEnd>,
+pub(crate) struct Maintained {
+    pub(crate) end: Option<RunEnd>,
     events: Vec<EventKind>,
-    pub(super) trace: Vec<Traced>,
+    pub(crate) trace: Vec<Traced>,
 }
 
 pub(super) fn patch(command: &str) -> MaintenanceRequest {
@@ -58,7 +58,7 @@ pub(super) fn as_fleet(mut platform: Platform) -> Platform {
 }
 
 impl Fleet {
-    pub(super) async fn of(spec: &Spec) -> Self {
+    pub(crate) async fn of(spec: &Spec) -> Self {
         let (cluster, platform) = converged(spec, Behaviour::default(), 1).await;
         drive::settle(&cluster).await;
         with_faults(&cluster, Faults::default());
@@ -94,7 +94,7 @@ impl Fleet {
         assert!(standing.any(|one| one.name.as_str() == name && one.message.contains(words)), "{:#?}", plan.refusals);
     }
 
-    pub(super) async fn run(&self, faults: Faults) -> Maintained {
+    pub(crate) async fn run(&self, faults: Faults) -> Maintained {
         self.run_with(faults, Cancel::new()).await
     }
 

@@ -1,7 +1,7 @@
 //! `esapply maintain` on simulated hosts: each one gets its command and its reboot once, while its instances are down and
 //! all others serve, wherever the controller is lost.
 
-mod fleet;
+pub(crate) mod fleet;
 
 use crate::held::{ask, held};
 use crate::platform::declare::{declare, host, service_name, setting};

@@ -1,0 +1,88 @@
+//! A run is lost while a setting is on trial. The next one judges the setting.
+
+use crate::heartbeats::flow::{applied, blocked, edited, flowing, id, name, queue};
+use crate::platform::drive::{left_to_do, paused};
+use es_cluster::desired::Platform;
+use es_cluster::sim::{Crash, FaultTime, Faults, FlowCause, FlowPart, SimCluster};
+use std::time::Duration;
+use tokio::time::sleep;
+
+fn with_limit(limit: &str) -> Platform {
+    edited(&[("/* queue */", &format!("limit \"{limit}\";"))])
+}
+
+fn small_stops_lines() -> Faults {
+    blocked(FlowCause::Setting("small".into()), FlowPart::All)
+}
+
+/// The platform after a run that was killed as soon as it had written this limit.
+async fn lost_after_write(limit: &str) -> SimCluster {
+    let (cluster, platform) = (flowing().await, with_limit(limit));
+    cluster.set_faults(small_stops_lines());
+    let written = async {
+        while cluster.setting(&queue(), &name("limit")) != limit {
+            sleep(Duration::from_millis(10)).await;
+        }
+    };
+    tokio::select! {
+        run = applied(&cluster, &platform) => panic!("the run was not lost: {:?}", run.end()),
+        () = written => {}
+    }
+    cluster.set_faults(small_stops_lines());
+    cluster
+}
+
+#[test]
+fn killed_at_every_operation_a_setting_that_stops_the_lines_is_put_back() {
+    let platform = with_limit("small");
+    let is_lost_at = |at| {
+        paused(async {
+            let cluster = flowing().await;
+            cluster.set_faults(Faults { crash: Some(Crash { at, when: FaultTime::After }), ..small_stops_lines() });
+            let first = applied(&cluster, &platform).await;
+            cluster.set_faults(small_stops_lines());
+            let next = applied(&cluster, &platform).await;
+            assert!(next.failure().then.contains("was put back"), "operation {at}: {:?}", next.failure());
+            assert_eq!(cluster.setting(&queue(), &name("limit")), "large", "operation {at}");
+            assert!(cluster.hosts().iter().all(|host| cluster.machine(host).expect("a host").undo.is_empty()));
+            first.outcome.is_none()
+        })
+    };
+    assert!((0..1000).take_while(|at| is_lost_at(*at)).count() > 5);
+}
+
+#[test]
+fn a_harmless_setting_stays() {
+    paused(async {
+        let (cluster, platform) = (lost_after_write("huge").await, with_limit("huge"));
+        assert!(left_to_do(&cluster, &platform).await.concat().contains("judge queue.limit"));
+        applied(&cluster, &platform).await.assert_done();
+        assert_eq!(cluster.setting(&queue(), &name("limit")), "huge");
+        assert_eq!(left_to_do(&cluster, &platform).await, [""; 0]);
+    });
+}
+
+#[test]
+fn a_correction_takes_one_run() {
+    paused(async {
+        let (cluster, platform) = (lost_after_write("small").await, with_limit("huge"));
+        applied(&cluster, &platform).await.assert_done();
+        assert_eq!(cluster.setting(&queue(), &name("limit")), "huge");
+        assert_eq!(left_to_do(&cluster, &platform).await, [""; 0]);
+    });
+}
+
+#[test]
+fn a_setting_is_not_blamed_for_instances_that_are_down() {
+    paused(async {
+        let (cluster, platform) = (lost_after_write("huge").await, with_limit("huge"));
+        for host in ["node2", "node3"] {
+            cluster.kill(&id("forwarder", host));
+        }
+        let repair = applied(&cluster, &platform).await;
+        assert!(repair.exit_code() == 0 && repair.warned().contains("stays on trial"), "{:?}", repair.end());
+        applied(&cluster, &platform).await.assert_done();
+        assert_eq!(cluster.setting(&queue(), &name("limit")), "huge");
+        assert_eq!(left_to_do(&cluster, &platform).await, [""; 0]);
+    });
+}

@@ -66,6 +66,10 @@ impl Executor<'_> {
         }
         self.silences.end_all(end == RunEnd::Done).await;
         let heartbeats = OptionFuture::from(self.flow.as_ref().map(|watch| Box::pin(watch.report(&end)))).await;
+        if let Some((watch, report)) = self.flow.as_ref().zip(heartbeats.as_ref()) {
+            // A record that stays is in the next plan.
+            _ = watch.close_trials(&self.undo_log, report.count).await;
+        }
         // Last of all, so that a process has had the most time to end.
         if end == RunEnd::Done {
             end = end_of(Box::pin(self.prove_processes()).await);

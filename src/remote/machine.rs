@@ -84,7 +84,7 @@ impl<T: Transport> RemoteHost<T> {
     /// Converts an error of the supervisor: its kind decides how the rollout continues.
     pub(super) fn supervisor_error(&self, error: &SupervisorError) -> HostError {
         let kind = match error {
-            SupervisorError::Silent { .. } => FailureKind::TryAgain,
+            SupervisorError::Late | SupervisorError::Silent { .. } => FailureKind::TryAgain,
             SupervisorError::Stuck { .. } | SupervisorError::StillRunning { .. } => FailureKind::Stuck,
             SupervisorError::Nonsense { .. }
             | SupervisorError::Unknown { .. }

@@ -35,6 +35,9 @@ pub trait DialSocket: Send + Sync {
 /// Why a call to the supervisor failed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum SupervisorError {
+    /// It has not answered in time, and may still run.
+    #[error("the supervisor has not answered within {} s; help: look at the load of the host", CALL_WITHIN.as_secs())]
+    Late,
     /// Its socket does not answer.
     #[error("the supervisor does not answer: {why}; help: run `esplan`, which shows whether it runs")]
     Silent {
@@ -311,8 +314,7 @@ impl<'a> SupervisorClient<'a> {
 
     async fn call(&self, method: &'static str, arguments: &[Argument<'_>]) -> Result<CallResult, SupervisorError> {
         let exchanged = timeout(CALL_WITHIN, self.exchange(xml::call(method, arguments))).await;
-        let late = || Err(format!("no answer within {} s", CALL_WITHIN.as_secs()));
-        let text = exchanged.unwrap_or_else(|_| late()).map_err(|why| SupervisorError::Silent { why })?;
+        let text = exchanged.map_err(|_| SupervisorError::Late)?.map_err(|why| SupervisorError::Silent { why })?;
         xml::answer(&text).map_err(|error| SupervisorError::Nonsense { method, why: error.0 })
     }
 

@@ -71,7 +71,7 @@ impl FlowWatch<'_> {
     fn recovering(&self, end: &RunEnd) -> BTreeSet<HostName> {
         let state = self.state();
         let stops = self.run.plan.has_stops();
-        let is_back = !self.run.state().rolled_back.is_empty() || state.has_put_back;
+        let is_back = !self.run.state().rolled_back.is_empty() || !state.put_back.is_empty();
         if !stops && (*end == RunEnd::Done || is_back) { state.expected.clone() } else { BTreeSet::new() }
     }
 

@@ -6,6 +6,7 @@ use crate::apply::report::{Cause, Halt, NOTHING_ELSE, StepError};
 use crate::apply::run::{EarlyEnd, StepSite};
 use crate::apply::settings::{SettingAccess, Undo, UndoLog};
 use crate::desired::Instance;
+use crate::history::HeartbeatCount;
 use crate::inventory::{SettingTrial, UndoRecord, Verdict};
 use crate::model::Name;
 use crate::plan::{ActionKind, HeartbeatGate, Step};
@@ -96,14 +97,14 @@ impl SettingCanary<'_> {
     pub(crate) async fn end_trial(&self, lost: usize) -> Result<(), Halt> {
         let (site, mut trials) = (self.site, self.trials());
         let setting = format!("the setting {} of {}", self.setting.name, self.setting.service);
-        let Some(watch) = self.watch else { return site.or_halt(self.close(&trials, ActionKind::Accept).await).await };
+        let Some(watch) = self.watch else { return site.or_halt(self.accept(&trials).await).await };
         if lost > 0 && watch.is_broken_by_instances() {
             watch.warn(format!("{setting} stays on trial while instances are down; the next esapply judges it")).await;
             return Ok(());
         }
         let gate = watch.gate_of_canary(site.subject.clone(), lost > 0 || watch.unexplained_doubt().is_some());
         let Err(trouble) = site.recorded(ActionKind::AwaitHeartbeats, watch.pass(site.step, &gate)).await else {
-            return site.or_halt(self.close(&trials, ActionKind::Accept).await).await;
+            return site.or_halt(self.accept(&trials).await).await;
         };
         let (halt, is_interrupted) = (site.halt(&trouble).await, trouble.cause == Cause::Halted);
         // An interrupt takes back only what this run has written.
@@ -113,10 +114,12 @@ impl SettingCanary<'_> {
             "was left as it is".to_owned()
         } else if trials.is_empty() {
             "can't be put back: declare what it was, and run esapply again".to_owned()
-        } else if let Err(trouble) = self.close(&trials, ActionKind::PutBack).await {
+        } else if let Err(trouble) = self.put_back(&trials).await {
             format!("could not be put back: {}", trouble.why)
         } else {
-            watch.state().has_put_back = true;
+            let blamed = if lost > 0 { watch.hosts() } else { Vec::new() };
+            watch.state().expected.extend(blamed);
+            watch.state().put_back.extend(trials);
             "was put back".to_owned()
         };
         if is_interrupted {
@@ -125,20 +128,35 @@ impl SettingCanary<'_> {
         Err(halt.amended(|report| report.then = format!("{setting} {left}; {NOTHING_ELSE}")))
     }
 
-    /// Accepts trials or puts them back, the newest one first.
-    async fn close(&self, trials: &[Undo], action: ActionKind) -> Result<(), StepError> {
+    async fn accept(&self, trials: &[Undo]) -> Result<(), StepError> {
         for undo in trials.iter().rev() {
             self.site.run.look(&undo.host).await?;
-            match action {
-                ActionKind::PutBack => self.site.recorded(action, self.undo_log.put_back(self.site.step, undo)).await?,
-                _ => self.site.recorded(action, self.undo_log.discard(undo)).await?,
-            }
+            self.site.recorded(ActionKind::Accept, self.undo_log.discard(undo)).await?;
+        }
+        Ok(())
+    }
+
+    /// The records stay while the flow recovers: after a kill, the next run would take the backlog for an older fault.
+    async fn put_back(&self, trials: &[Undo]) -> Result<(), StepError> {
+        for undo in trials.iter().rev() {
+            self.site.recorded(ActionKind::PutBack, self.undo_log.write_saved(self.site.step, &undo.record)).await?;
         }
         Ok(())
     }
 }
 
 impl FlowWatch<'_> {
+    /// After the count of heartbeats, which waits for the flow unless it is interrupted: removes the records of the settings
+    /// that were put back.
+    pub(crate) async fn close_trials(&self, undo_log: &UndoLog<'_>, count: HeartbeatCount) -> Result<(), StepError> {
+        let put_back = std::mem::take(&mut self.state().put_back);
+        for undo in put_back.iter().rev().filter(|_| count.missing == Some(0) || !self.run.cancel.is_requested()) {
+            self.run.locks_held().await?;
+            undo_log.discard(undo).await?;
+        }
+        Ok(())
+    }
+
     /// Whether heartbeats were missing at the last check, and the plan has found an instance down that may be why.
     fn is_broken_by_instances(&self) -> bool {
         let (inventory, state) = (self.run.inventory, self.state());

@@ -1,13 +1,13 @@
 //! The heartbeats that were written during a run, and the hosts whose heartbeats its gates wait for.
 
 use crate::apply::report::StepError;
+use crate::apply::settings::Undo;
 use crate::inventory::{HeartbeatRange, WrittenHeartbeat};
 use crate::model::{HostName, ServiceName};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// What a run has found out about the flow.
 #[derive(Debug, Default)]
-#[expect(clippy::struct_excessive_bools, reason = "each is found out by itself")]
 pub(crate) struct FlowState {
     /// The heartbeats of each host since the run began: a range for each series, the present one last.
     pub(super) sent: BTreeMap<HostName, Vec<SentHeartbeats>>,
@@ -25,8 +25,8 @@ pub(crate) struct FlowState {
     pub(super) may_await_carriers: bool,
     /// The services that were changed since the last check.
     pub(super) changed: BTreeSet<ServiceName>,
-    /// Whether a setting was put back because heartbeats had stopped.
-    pub(super) has_put_back: bool,
+    /// The trials of settings that were put back.
+    pub(super) put_back: Vec<Undo>,
     /// Whether a host has written a burst.
     pub(super) has_burst: bool,
     /// Why the last check could not tell for any host whether its heartbeats arrive.

@@ -192,5 +192,5 @@ async fn garbage_and_megabytes_are_errors() {
 async fn a_silent_supervisor_does_not_hold_us() {
     let fake = Fake::new(|_, _| Vec::new());
     let error = SupervisorClient::new(&fake).version().await.expect_err("silence");
-    assert!(matches!(error, SupervisorError::Silent { .. }), "{error}");
+    assert!(matches!(error, SupervisorError::Late), "{error}");
 }

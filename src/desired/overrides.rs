@@ -21,7 +21,7 @@ impl Instance {
     /// Whether it prefers a source to its file.
     pub fn uses_source(&self, source: &OverrideSource) -> bool {
         let setting = self.module.settings.get(&source.setting);
-        // If the condition fails, the source is read: the plan warns of one that can't be.
+        // If the condition fails, the source is read: the plan reports one that can't be.
         let applies = source.when.as_ref().is_none_or(|when| self.context.eval_bool(&when.0).unwrap_or(true));
         applies && setting.is_some_and(|setting| self.is_probed_by(&setting.read.probe))
     }

@@ -68,13 +68,16 @@ pub(super) fn is_unchanged(
     inventory: &Inventory,
     rule: &LiveSetting,
 ) -> bool {
-    service.instances.iter().filter_map(|id| platform.declared.get(id)).all(|one| {
-        let seen = seen(inventory, one);
-        let (Some(current), Some(should)) = (seen.and_then(|seen| seen.current), wanted(inventory, one, rule)) else {
-            return true;
-        };
-        value_in(one, rule, Some(current), seen) == Some(should)
-    })
+    service.instances.iter().filter_map(|id| platform.declared.get(id)).all(|one| is_unchanged_at(inventory, one, rule))
+}
+
+/// Whether an instance should have the value that its current generation declares.
+pub(super) fn is_unchanged_at(inventory: &Inventory, one: &Instance, rule: &LiveSetting) -> bool {
+    let seen = seen(inventory, one);
+    let (Some(current), Some(should)) = (seen.and_then(|seen| seen.current), wanted(inventory, one, rule)) else {
+        return true;
+    };
+    value_in(one, rule, Some(current), seen) == Some(should)
 }
 
 /// A setting of a service that does not serve. It can't be asked, so the setting is written in any case.
@@ -117,7 +120,7 @@ fn wanted_by_all(inventory: &Inventory, members: &[&Instance], rule: &LiveSettin
 
 /// What a setting should be at an instance: `null` if it was declared before and is no longer, and `None` if it is left
 /// as it is.
-fn wanted(inventory: &Inventory, one: &Instance, rule: &LiveSetting) -> Option<Value> {
+pub(super) fn wanted(inventory: &Inventory, one: &Instance, rule: &LiveSetting) -> Option<Value> {
     let seen = seen(inventory, one);
     let current = seen.and_then(|seen| seen.current);
     let now = value_in(one, rule, current, seen);

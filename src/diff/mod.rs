@@ -15,14 +15,16 @@ mod spelling;
 mod tests;
 mod text;
 mod tls;
+mod unread;
 mod upgrade_rounds;
 
 pub use ca_rounds::{CaPhase, earlier_trusts};
 pub use overridden::{Override, Protection, SourcePlace};
 pub(crate) use phased_change::{ran_with, recorded_phase};
+pub(crate) use settled::failed_setting_rules;
 pub use settled::overridden;
-pub(crate) use settled::{failed_setting_rules, unread_settings};
 pub use tls::{CertificateFlaw, TlsChanges, TlsDifference};
+pub(crate) use unread::unread_settings;
 pub use upgrade_rounds::{Round, Rounds, rounds};
 
 use crate::desired::{Acceptance, Platform};
@@ -227,7 +229,7 @@ pub fn diff(platform: &Platform, inventory: &Inventory) -> (Vec<Change>, Vec<Fil
     for service in platform.services.values() {
         settled::compare(platform, service, inventory, &mut changes);
     }
-    if has_rollback_hold(&changes) {
+    if has_rollback_hold(platform, &changes) {
         changes.retain(|change| !matches!(change, Change::Description { .. }));
     }
     (changes, diffs)
@@ -238,12 +240,14 @@ pub fn version_change(module: &Name, from: &Version, to: &Version) -> String {
     if from.is_of_earlier_software() { format!("{from} -> {module} {to}") } else { format!("{module} {from} -> {to}") }
 }
 
-/// Whether an instance is held at its previous generation. Then the declared files are not applied everywhere, and the
-/// hosts keep the description that they have.
-pub fn has_rollback_hold(changes: &[Change]) -> bool {
-    let is_rolled_back =
-        |change: &Change| matches!(change, Change::Held { held, .. } if held.what == HoldKind::RolledBack);
-    changes.iter().any(is_rolled_back)
+/// Whether an instance is held at its previous generation, or was stopped after the declared one had failed. Then the
+/// declared files are not applied everywhere, and the hosts keep the description that they have.
+pub fn has_rollback_hold(platform: &Platform, changes: &[Change]) -> bool {
+    changes.iter().any(|change| {
+        let Change::Held { instance, held } = change else { return false };
+        held.what == HoldKind::RolledBack
+            || platform.declared.get(instance).is_some_and(|declared| held.has_failed(declared.content_generation))
+    })
 }
 
 /// An edit by hand that `accept` lists is left as it is. When the instance changes for another reason the edit is

@@ -9,6 +9,7 @@ mod restart_reload;
 mod rollback;
 mod schema;
 mod settings;
+mod silence;
 mod stale;
 mod starts;
 mod systemd;

@@ -2,8 +2,8 @@
 
 use super::Safety;
 use super::budget::{Budget, Voters};
-use crate::desired::DesiredService;
-use crate::diff::unread_settings;
+use crate::desired::{DesiredService, Instance};
+use crate::diff::{Change, unread_settings};
 use crate::inventory::{Doubt, ServiceObservation, Truth, Verdict};
 use crate::model::{InstanceId, Name};
 use crate::plan::known::facts::{ChangeLevel, Facts, InstanceState};
@@ -16,15 +16,27 @@ const NAMED: usize = 5;
 
 pub(in crate::plan) fn judge(known: &Known<'_>, safety: &mut Safety) {
     let services = known.input.platform.services.values();
+    let can_wait = can_be_put_off(known);
     for service in services.filter_map(|declared| AskedService::of(known, declared)) {
         // A silent instance explains the unread settings, too.
         let cause = service.silent_instances().or_else(|| service.silent_removal());
+        let cause = cause.or_else(|| service.silent_unchanged().filter(|_| can_wait));
         if let Some(MissingAnswer { message, help }) = cause {
             safety.refuse(Refusal::UNASKED, message, &help);
         } else if let Some(MissingAnswer { message, help }) = service.unread() {
             safety.refuse(Refusal::SETTING_UNREAD, message, &help);
         }
     }
+}
+
+/// Whether the plan changes a service and repairs none. Only such a plan is refused for a silent instance that it leaves
+/// as it is; the others wait for the instance.
+fn can_be_put_off(known: &Known<'_>) -> bool {
+    let services = known.input.platform.services.values();
+    let asked: Vec<_> = services.filter_map(|declared| AskedService::of(known, declared)).collect();
+    let changes = known.selected().any(|facts| facts.level > ChangeLevel::Wait)
+        || asked.iter().any(AskedService::changes_as_a_whole);
+    known.input.options.request.is_none() && changes && !asked.iter().any(AskedService::is_repaired)
 }
 
 struct MissingAnswer {
@@ -68,10 +80,52 @@ impl<'p, 'a> AskedService<'p, 'a> {
         } else {
             format!("it may only be slow, so try again; if it hangs, run `esapply --only {}` first", first.id())
         };
+        Some(MissingAnswer { message: self.unknown_state(&silent)?, help })
+    }
+
+    /// Instances that do not answer, and that the plan would only wait for.
+    fn silent_unchanged(&self) -> Option<MissingAnswer> {
+        let is_awaited = |facts: &&Facts<'_>| facts.level == ChangeLevel::Wait && self.why_silent(facts.id()).is_some();
+        let silent: Vec<&Facts<'_>> = self.selected().filter(is_awaited).collect();
+        let first = silent.first()?.id();
+        let help = format!(
+            "try again, or select other services with --only; if {first} hangs, run `esapply restart {first}` first; \
+             with a waiver the run waits for an answer"
+        );
+        Some(MissingAnswer { message: self.unknown_state(&silent)?, help })
+    }
+
+    fn unknown_state(&self, silent: &[&Facts<'_>]) -> Option<String> {
+        let why = self.why_silent(silent.first()?.id())?;
         let names: Vec<String> = silent.iter().take(NAMED).map(|facts| facts.id().to_string()).collect();
         let more = if silent.len() > NAMED { format!(" and {} more", silent.len() - NAMED) } else { String::new() };
-        let message = format!("the state of {}{more} is unknown: {}", names.join(", "), self.why_silent(first.id())?);
-        Some(MissingAnswer { message, help })
+        Some(format!("the state of {}{more} is unknown: {why}", names.join(", ")))
+    }
+
+    /// Whether the plan writes a setting of the service, or removes an instance.
+    fn changes_as_a_whole(&self) -> bool {
+        let is_written = |change: &Change| match change {
+            Change::Setting { service, .. } => *service == self.declared.name,
+            Change::Overridden(found) => found.service == self.declared.name && !found.remove_from.is_empty(),
+            _ => false,
+        };
+        (self.selected().next().is_some() && self.known.changes.iter().any(is_written))
+            || !removed::selected(&self.known.input, self.declared).is_empty()
+    }
+
+    /// Whether the plan repairs an instance, or finishes the work of an interrupted run.
+    fn is_repaired(&self) -> bool {
+        let is_broken = |facts: &Facts<'_>| match facts.state {
+            InstanceState::Down => facts.observed.is_some_and(|observed| observed.current.is_some()),
+            // A waiver gives this state to silent instances, too.
+            InstanceState::NotReady => self.why_silent(facts.id()).is_none(),
+            InstanceState::Unanswered => facts.level > ChangeLevel::Wait && self.may_go_first(facts),
+            InstanceState::Up | InstanceState::Unseen => facts.is_repaired_by_restart(),
+        };
+        let is_undone =
+            |change: &Change| matches!(change, Change::UndoLeft { service, .. } if *service == self.declared.name);
+        self.selected().any(|facts| !facts.needs_nothing() && (is_broken(facts) || facts.on_trial()))
+            || (self.selected().next().is_some() && self.known.changes.iter().any(is_undone))
     }
 
     /// A silent instance changes before all others, whatever the order of tiers and leaders. Silence alone is no reason
@@ -88,7 +142,10 @@ impl<'p, 'a> AskedService<'p, 'a> {
     /// Whether budget and quorum have room for its stop, if it serves and no other silent instance does.
     fn can_spare(&self, silent: &Facts<'_>) -> bool {
         let (known, service) = (self.known, self.declared);
-        let is_repaired = |facts: &Facts<'_>| !facts.is_unanswered() && !facts.needs_nothing() && known.selects(facts);
+        // A stop or a maintenance starts nothing first.
+        let repairs = known.input.options.request != Some(Request::Stop);
+        let is_repaired =
+            |facts: &Facts<'_>| repairs && !facts.is_unanswered() && !facts.needs_nothing() && known.selects(facts);
         let will_be_up = |facts: &&Facts<'_>| facts.id() == silent.id() || facts.is_up() || is_repaired(facts);
         let up: BTreeSet<InstanceId> =
             known.of_service(service).filter(will_be_up).map(|facts| facts.id().clone()).collect();
@@ -111,12 +168,14 @@ impl<'p, 'a> AskedService<'p, 'a> {
     /// Settings for which the plan may lack a step.
     fn unread(&self) -> Option<MissingAnswer> {
         let input = &self.known.input;
+        let selected: Vec<&Instance> = self.selected().map(|facts| facts.declared).collect();
+        let mut verdicts = selected.iter().filter_map(|instance| self.observed.ready.get(&instance.id));
         // A rejection has its own refusal. A command such as `start` is not about settings, and may be urgent.
-        let rejects = self.observed.ready.values().any(|verdict| verdict.truth == Truth::Unknown(Doubt::Rejected));
-        if rejects || input.options.request.is_some() || self.selected().next().is_none() {
+        let rejects = verdicts.any(|verdict| verdict.truth == Truth::Unknown(Doubt::Rejected));
+        if rejects || input.options.request.is_some() || selected.is_empty() {
             return None;
         }
-        let mut unread = unread_settings(input.platform, self.declared, input.inventory);
+        let mut unread = unread_settings(input.platform, self.declared, input.inventory, &selected);
         unread.retain(|setting, _| !self.may_answer_after_run() && !self.keeper_may_answer_after_run(setting));
         let why = unread.values().next()?;
         let names: Vec<&str> = unread.keys().map(|setting| setting.as_str()).collect();

@@ -3,7 +3,6 @@
 
 use super::provide;
 use crate::desired::DescriptionRecord;
-use crate::diff::{Change, has_rollback_hold};
 use crate::model::{HostName, InstanceId};
 use crate::plan::rules::Safety;
 use crate::plan::sequence::StepDraft;
@@ -87,8 +86,8 @@ fn told(applied: &DescriptionRecord) -> String {
 
 /// Writes the description to all hosts when one of them lacks it, or when another operator applies the same files: then all
 /// carry the same bytes, and know who applied last. It comes after the steps in `before`, which may prepare new hosts.
-pub(in crate::plan) fn write<'a>(input: &PlanInput<'_>, changes: &[Change], before: &'a [StepDraft]) -> Vec<StepDraft> {
-    let Some(declared) = input.platform.description.as_ref().filter(|_| !has_rollback_hold(changes)) else {
+pub(in crate::plan) fn write<'a>(input: &PlanInput<'_>, before: &'a [StepDraft]) -> Vec<StepDraft> {
+    let Some(declared) = input.platform.description.as_ref() else {
         return Vec::new();
     };
     let prepares = |draft: &'a StepDraft| match &draft.kind {

@@ -16,7 +16,7 @@ use super::rules::Safety;
 use super::sequence::{Sequence, StepDraft};
 use super::service::removal;
 use super::{Note, PlanInput, Reason, Step, StepKind};
-use crate::diff::{Change, Round};
+use crate::diff::{Change, Round, has_rollback_hold};
 use crate::model::{HostName, InstanceId, ServiceName};
 use round::RoundSteps;
 use std::collections::BTreeSet;
@@ -30,6 +30,8 @@ pub(super) struct AllRounds {
     written: BTreeSet<HostName>,
     /// Instances that restart, or are removed.
     moved: BTreeSet<InstanceId>,
+    /// Whether a hold keeps the declared files from some instances, so that hosts keep their description.
+    keeps_description: bool,
 }
 
 impl AllRounds {
@@ -40,6 +42,7 @@ impl AllRounds {
         self.written.extend(staged.written);
         self.written.extend(summary::switched(drafts));
         self.moved.extend(summary::moved(drafts));
+        self.keeps_description |= has_rollback_hold(known.input.platform, &known.changes);
         self.staging.append(staged.sequence);
         self.disturbing.append(steps.sequence);
         steps.completed
@@ -52,8 +55,9 @@ impl AllRounds {
         sequence.group(unfinished_destroy::cancel(input));
         sequence.group(provide::packages(input, changes));
         sequence.append(self.staging);
-        let is_described = descriptions::is_staged(input)
-            && sequence.group(descriptions::write(input, changes, sequence.drafts())).is_some();
+        let is_described = self.keeps_description
+            || (descriptions::is_staged(input)
+                && sequence.group(descriptions::write(input, sequence.drafts())).is_some());
         sequence.group(provide::kernel(input, changes));
         let obsolete_holds = releases::obsolete(input, changes, self.disturbing.drafts());
         sequence.append(self.disturbing);
@@ -63,7 +67,7 @@ impl AllRounds {
         written.extend(hosts);
         sequence.group(removal::purge(input, &self.moved, safety));
         if !is_described {
-            sequence.group(descriptions::write(input, changes, sequence.drafts()));
+            sequence.group(descriptions::write(input, sequence.drafts()));
         }
         let collect = |host: HostName| {
             let kind = StepKind::Collect { host: host.clone() };

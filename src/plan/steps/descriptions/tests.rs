@@ -2,9 +2,9 @@
 
 use crate::check::check;
 use crate::desired::{Description, DescriptionOrigin, Platform};
-use crate::inventory::Inventory;
+use crate::inventory::{Hold, HoldKind, Inventory};
 use crate::model::{Digest, OnChange};
-use crate::plan::tests::world::{RoleSpec, at, converged, empty, module, of, platform_of};
+use crate::plan::tests::world::{RoleSpec, at, converged, empty, id, kill, module, of, platform_of};
 use crate::plan::{Plan, PlanInput, PlanOptions, StepKind, plan};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -61,4 +61,16 @@ fn a_deleted_host_is_named_until_a_run_has_reached_its_end() {
     let says = "node3 is no longer declared, and may still run app;";
     assert!(plan.warnings.iter().any(|warning| warning.message.starts_with(says)), "{:?}", plan.warnings);
     assert!(!describes_first(&plan));
+}
+
+#[test]
+fn the_files_of_a_failed_change_are_not_described_while_its_canary_is_stopped() {
+    let (failed, mut inventory) = (described(&HOSTS, "second"), applied(&HOSTS));
+    let from = Some(failed.declared[&id("app@node1")].content_generation);
+    kill(&mut inventory, "app@node1");
+    of(&mut inventory, "app@node1").held =
+        Some(Hold { by: String::new(), why: String::new(), what: HoldKind::Stopped, from, to: None, failed: true });
+    let describes = |plan: Plan| plan.steps.iter().any(|step| matches!(step.kind, StepKind::Describe { .. }));
+    assert!(!describes(checked(&failed, &inventory)));
+    assert!(describes(checked(&described(&HOSTS, "corrected"), &inventory)));
 }

@@ -14,9 +14,9 @@ use std::path::PathBuf;
 #[derive(Debug, Parser)]
 #[command(name = "esplan", version)]
 #[command(after_help = "\
-Exit codes: 0 nothing to do (or shown), 1 error, 2 there are changes (with --detailed-exitcode), 3 a host could not be
-observed, 4 unhealthy (status), a gate does not hold (gates) or a failed change is held (with --detailed-exitcode),
-7 refused by a safety rule.
+Exit codes: 0 nothing to do (or shown), 1 error, 2 there are changes (with --detailed-exitcode), 3 a host or a setting
+could not be observed, 4 unhealthy (status), a gate does not hold (gates) or a failed change is held (with
+--detailed-exitcode), 7 refused by a safety rule.
 
 Examples:
   esplan                               show the differences and the plan

@@ -11,7 +11,7 @@ pub enum Exit {
     Error,
     /// There are changes (`--detailed-exitcode`).
     Changes,
-    /// A host could not be reached or observed.
+    /// A host could not be reached or observed, or a setting could not be read (`--detailed-exitcode`).
     Unobserved,
     /// A gate failed, or the platform is unhealthy (`status`).
     Unhealthy,

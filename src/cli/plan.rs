@@ -39,6 +39,7 @@ pub(crate) async fn show(args: &Esplan, terminal: &Terminal) -> Result<Exit, Cli
         Outcome::Unobserved => Exit::Unobserved,
         Outcome::Changes if args.detailed_exitcode => Exit::Changes,
         Outcome::Nothing if args.detailed_exitcode && !planned.report.failed_changes.is_empty() => Exit::Unhealthy,
+        Outcome::Nothing if args.detailed_exitcode && planned.plan.may_lack_steps() => Exit::Unobserved,
         Outcome::Changes | Outcome::Nothing => Exit::Done,
     })
 }

@@ -2,7 +2,7 @@
 
 use super::words::count;
 use crate::diff::Change;
-use crate::plan::{Plan, Summary, Warning};
+use crate::plan::{Plan, Summary};
 use std::fmt::Write as _;
 
 /// `logs: 3 changes on 3 hosts; 1 to restart, 1 file to write`.
@@ -17,9 +17,11 @@ pub(super) fn headline(plan: &Plan) -> String {
         return line;
     }
     let nothing_to_do = changes == 0 && plan.steps.is_empty();
-    let failed = plan.warnings.iter().filter(|warning| warning.name.as_str() == Warning::FAILED_CHANGE).count();
+    let failed = plan.failed_changes();
     if nothing_to_do && failed > 0 {
         _ = write!(line, "not as declared, {} held", count(failed, "failed change"));
+    } else if nothing_to_do && plan.may_lack_steps() {
+        line.push_str("no known change, but not all settings could be read");
     } else if nothing_to_do {
         let held = plan.changes.iter().filter(|change| matches!(change, Change::Held { .. })).count();
         let (hosts, instances) = (count(hosts, "host"), count(instances.saturating_sub(held), "instance"));

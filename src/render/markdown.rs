@@ -83,6 +83,10 @@ pub(super) fn markdown(shown: &ShownPlan<'_>) -> String {
 /// Whether the plan can be applied, in one sentence.
 fn verdict(plan: &Plan) -> &'static str {
     match plan.outcome() {
+        Outcome::Nothing if plan.failed_changes() > 0 => {
+            "**Not as declared:** a failed change is held, and this plan does not try it again."
+        }
+        Outcome::Nothing if plan.may_lack_steps() => "**Unknown:** a setting could not be read, and may differ.",
         Outcome::Nothing => "**Nothing to do:** this plan changes nothing.",
         Outcome::Changes => "**Changes:** `esapply` shows this plan again and asks before it applies it.",
         Outcome::Unobserved => "**Not observed:** a host could not be observed, so this plan can't be applied.",

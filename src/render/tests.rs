@@ -113,3 +113,26 @@ fn the_estimate_compares_waves_with_a_rollout_one_by_one() {
     let shown = ShownPlan { plan: &plan, report: &report, platform: &platform, durations: &durations, places: &places };
     assert!(super::plan(Format::Html, &shown, &TextOptions::default()).contains(expected));
 }
+
+#[test]
+fn a_failed_change_and_an_unread_setting_are_not_called_nothing_to_do() {
+    use crate::inventory::{Hold, HoldKind};
+    let platform = platform_of(&example_roles());
+    let (mut failed, mut unread) = (converged(&platform), converged(&platform));
+    let from = Some(platform.declared[&id("coord@node1")].content_generation);
+    of(&mut failed, "coord@node1").held =
+        Some(Hold { by: String::new(), why: String::new(), what: HoldKind::RolledBack, from, to: None, failed: true });
+    unread.services.get_mut(&service("store")).expect("store").settings.insert(name("moves"), Err("late".to_owned()));
+    let waivers = [(name("setting-unread"), "it is slow".to_owned())].into();
+    let options = PlanOptions { waivers, ..PlanOptions::default() };
+    for inventory in [&failed, &unread] {
+        let (plan, report) = plan(&PlanInput { platform: &platform, inventory, options: &options });
+        assert!(plan.steps.is_empty() && plan.applyable());
+        let (durations, places) = (&inventory.durations, &RolePlaces::new());
+        let shown = ShownPlan { plan: &plan, report: &report, platform: &platform, durations, places };
+        for format in [Format::Text, Format::Markdown, Format::Html] {
+            let text = super::plan(format, &shown, &TextOptions::default());
+            assert!(!text.to_lowercase().contains("nothing to do"), "{format:?}");
+        }
+    }
+}

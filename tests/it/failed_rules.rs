@@ -3,7 +3,7 @@
 use crate::bad::Texts;
 use crate::scenarios::{converged, platform_of};
 use es_cluster::desired::Platform;
-use es_cluster::inventory::Inventory;
+use es_cluster::inventory::{Inventory, Verdict};
 use es_cluster::model::Name;
 use es_cluster::plan::{Plan, PlanInput, PlanOptions, Request, plan};
 use serde_json::{Value, json};
@@ -95,6 +95,22 @@ fn a_service_that_has_given_no_value_is_no_failure() {
     unread.services.values_mut().next().expect("a service").settings.insert(name("limit"), Err("timeout".to_owned()));
     let refusals = planned(&platform, &unread, &PlanOptions::default()).refusals;
     assert_eq!(refusals.iter().map(|refusal| refusal.name.as_str()).collect::<Vec<_>>(), ["setting-unread"]);
+}
+
+#[test]
+fn an_unread_source_of_overrides_refuses_a_plan_that_repairs_nothing() {
+    let rules = r#"files { "store.conf" content="a=1" on-change="restart"; }
+        config file="store.conf" format="properties"
+        overrides { source "api" setting="limit"; }"#;
+    let platform = store("1.0.0", "", rules);
+    let mut unread = converged(&platform);
+    unread.services.values_mut().next().expect("a service").settings.insert(name("limit"), Err("timeout".to_owned()));
+    let refused = planned(&platform, &unread, &PlanOptions::default());
+    assert!(refused.may_lack_steps() && !refused.applyable());
+    for verdict in unread.services.values_mut().flat_map(|service| service.ready.values_mut()) {
+        *verdict = Verdict::no("refused");
+    }
+    assert!(planned(&platform, &unread, &PlanOptions::default()).applyable());
 }
 
 #[test]

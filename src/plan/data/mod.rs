@@ -114,6 +114,16 @@ impl Plan {
         self.refusals.iter().any(|refusal| refusal.name.as_str() == name && refusal.waived.is_some())
     }
 
+    /// How many declared changes are held because they failed.
+    pub fn failed_changes(&self) -> usize {
+        self.warnings.iter().filter(|warning| warning.name.as_str() == Warning::FAILED_CHANGE).count()
+    }
+
+    /// Whether it may lack a step because a setting could not be read. A waiver does not change that.
+    pub fn may_lack_steps(&self) -> bool {
+        self.refusals.iter().any(|refusal| refusal.name.as_str() == Refusal::SETTING_UNREAD)
+    }
+
     /// Whether a step deletes data that a service keeps until then.
     pub fn deletes_data(&self) -> bool {
         self.steps.iter().any(|step| !step.deletes.is_empty())

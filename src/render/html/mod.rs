@@ -164,6 +164,8 @@ fn page(shown: &ShownPlan<'_>) -> PlanPage {
 /// The outcome as a word for the style sheet, and as text.
 fn outcome(plan: &Plan) -> (&'static str, &'static str) {
     match plan.outcome() {
+        Outcome::Nothing if plan.failed_changes() > 0 => ("refused", "A failed change is held"),
+        Outcome::Nothing if plan.may_lack_steps() => ("unobserved", "Not all settings were read"),
         Outcome::Nothing => ("nothing", "Nothing to do"),
         Outcome::Changes => ("changes", "Can be applied"),
         Outcome::Unobserved => ("unobserved", "Not all hosts were observed"),
@@ -213,7 +215,8 @@ fn page_warning(warning: &crate::plan::Warning) -> PageWarning {
 
 fn steps_summary(plan: &Plan, steps: usize) -> String {
     if plan.steps.is_empty() {
-        return "Nothing to do.".to_owned();
+        let is_as_declared = plan.failed_changes() == 0 && !plan.may_lack_steps();
+        return if is_as_declared { "Nothing to do." } else { "No steps." }.to_owned();
     }
     format!("{}; each waits for the one before it.", count(steps, "step"))
 }

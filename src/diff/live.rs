@@ -61,18 +61,8 @@ pub(super) fn is_wanted(
     members.any(|one| wanted(inventory, one, rule).is_some())
 }
 
-/// Whether each instance should have the value that its current generation declares.
-pub(super) fn is_unchanged(
-    platform: &Platform,
-    service: &DesiredService,
-    inventory: &Inventory,
-    rule: &LiveSetting,
-) -> bool {
-    service.instances.iter().filter_map(|id| platform.declared.get(id)).all(|one| is_unchanged_at(inventory, one, rule))
-}
-
 /// Whether an instance should have the value that its current generation declares.
-pub(super) fn is_unchanged_at(inventory: &Inventory, one: &Instance, rule: &LiveSetting) -> bool {
+pub(super) fn is_unchanged(inventory: &Inventory, one: &Instance, rule: &LiveSetting) -> bool {
     let seen = seen(inventory, one);
     let (Some(current), Some(should)) = (seen.and_then(|seen| seen.current), wanted(inventory, one, rule)) else {
         return true;

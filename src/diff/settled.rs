@@ -6,7 +6,6 @@ use crate::expr::ExprError;
 use crate::inventory::{Inventory, ServiceObservation};
 use crate::model::{Name, Repair, Settled};
 use serde_json::{Value, json};
-use std::collections::BTreeMap;
 
 /// Compares one service with what it answered.
 pub(super) fn compare(platform: &Platform, service: &DesiredService, inventory: &Inventory, changes: &mut Vec<Change>) {
@@ -60,28 +59,13 @@ pub(crate) fn failed_setting_rules<'a>(
     settled.chain(live).chain(overrides::failed_synonym(platform, service, inventory)).collect()
 }
 
-/// The settings of `settled` and `live` that could not be compared, each with the reason.
-pub(crate) fn unread_settings<'a>(
-    platform: &Platform,
-    service: &'a DesiredService,
-    inventory: &'a Inventory,
-) -> BTreeMap<&'a Name, &'a String> {
-    let Some(observed) = inventory.services.get(&service.name) else { return BTreeMap::new() };
-    let live = service.module.live.iter().filter(|rule| live::is_wanted(platform, service, inventory, rule));
-    // An operator may have closed the API for the settings of an instance. That matters only when one of them changes.
-    let answers = observed.ready.values().chain(&observed.healthy).all(|verdict| !verdict.is_unknown());
-    let live = live.filter(|rule| !(rule.each && answers && live::is_unchanged(platform, service, inventory, rule)));
-    let settings = service.module.settled.iter().map(|rule| &rule.setting).chain(live.map(|rule| &rule.setting));
-    let why_unread = |setting: &Name| {
-        let mut answers = std::iter::once(&observed.settings).chain(observed.own.values());
-        answers.find_map(|answers| answers.get(setting)?.as_ref().err())
-    };
-    let unread = settings.filter_map(|setting| Some((setting, why_unread(setting)?)));
-    unread.filter(|(setting, _)| !is_kept_stopped(platform, service, inventory, setting)).collect()
-}
-
 /// Whether the operator has stopped all instances that could tell a setting, such as one tier or a used service.
-fn is_kept_stopped(platform: &Platform, service: &DesiredService, inventory: &Inventory, setting: &Name) -> bool {
+pub(super) fn is_kept_stopped(
+    platform: &Platform,
+    service: &DesiredService,
+    inventory: &Inventory,
+    setting: &Name,
+) -> bool {
     let Some(probe) = service.module.settings.get(setting).map(|setting| &setting.read.probe) else { return false };
     let member = service.instances.iter().find_map(|id| platform.declared.get(id));
     let used = probe.of.as_ref().and_then(|name| member?.used_service(name));

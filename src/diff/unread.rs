@@ -14,8 +14,11 @@ pub(crate) fn unread_settings<'a>(
     selected: &[&Instance],
 ) -> BTreeMap<&'a Name, &'a String> {
     let Some(observed) = inventory.services.get(&service.name) else { return BTreeMap::new() };
-    let mut unread = settled::unread_settings(platform, service, inventory);
-    unread.retain(|setting, _| observed.settings.get(*setting).is_some_and(Result::is_err));
+    let live = service.module.live.iter().filter(|rule| live::is_wanted(platform, service, inventory, rule));
+    let settings = service.module.settled.iter().map(|rule| &rule.setting).chain(live.map(|rule| &rule.setting));
+    let of_service = settings.filter_map(|setting| Some((setting, observed.settings.get(setting)?.as_ref().err()?)));
+    let mut unread: BTreeMap<_, _> = of_service.collect();
+    unread.retain(|setting, _| !settled::is_kept_stopped(platform, service, inventory, setting));
     for instance in selected {
         // An instance that does not run was not asked.
         let Some(ready) = observed.ready.get(&instance.id) else { continue };
@@ -28,7 +31,7 @@ pub(crate) fn unread_settings<'a>(
         for rule in service.module.live.iter().filter(|rule| rule.each) {
             let is_needed = || {
                 live::wanted(inventory, instance, rule).is_some()
-                    && (is_slow || !live::is_unchanged_at(inventory, instance, rule))
+                    && (is_slow || !live::is_unchanged(inventory, instance, rule))
             };
             unread.extend(why_unread(&rule.setting, true).filter(|_| is_needed()));
         }

@@ -1,11 +1,11 @@
 //! The backup of a service before a step without a way back.
 
 use super::report::{Cause, EventSubject, StepError};
-use super::run::{Run, Wait};
+use super::run::{Run, Wait, seconds_since_1970};
 use crate::host::Question;
 use crate::model::{BackupSection, BackupStage, ServiceName};
 use crate::plan::StepId;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
 /// How long a service may refuse to start a backup: it may be busy with another one.
 const START_WITHIN: Duration = Duration::from_mins(2);
@@ -21,7 +21,7 @@ impl Run<'_> {
         service: &ServiceName,
         within: Duration,
     ) -> Result<(), StepError> {
-        let started = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs());
+        let started = seconds_since_1970();
         let stages = [
             (BackupStage::Start, "starting a backup", START_WITHIN),
             (BackupStage::Ended, "at the end of its backup", within),

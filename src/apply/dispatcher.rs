@@ -1,7 +1,6 @@
 //! The dispatcher: the one place that knows which steps are done, run, and may begin. Steps run as futures of this one
 //! task, so dropping the apply ends all of them.
 
-use super::flow::FlowWatch;
 use super::ready_steps::ReadySteps;
 use super::report::{ALL_DONE, ApplyOutcome, EventKind, EventSubject, Halt, HeartbeatReport, RunEnd, end_of, worst_of};
 use super::roll::Executor;
@@ -56,7 +55,7 @@ impl Executor<'_> {
     }
 
     async fn do_and_prove(&self, work: impl Future<Output = RunEnd>) -> (RunEnd, Option<HeartbeatReport>) {
-        OptionFuture::from(self.flow.as_ref().map(FlowWatch::begin_count)).await;
+        OptionFuture::from(self.flow.as_ref().map(|watch| watch.begin_count(&self.undo_log))).await;
         let mut end = work.await;
         if let (Some(watch), RunEnd::Done) = (&self.flow, &end) {
             end = end_of(Box::pin(watch.prove()).await);
@@ -66,9 +65,8 @@ impl Executor<'_> {
         }
         self.silences.end_all(end == RunEnd::Done).await;
         let heartbeats = OptionFuture::from(self.flow.as_ref().map(|watch| Box::pin(watch.report(&end)))).await;
-        if let Some((watch, report)) = self.flow.as_ref().zip(heartbeats.as_ref()) {
-            // A record that stays is in the next plan.
-            _ = watch.close_trials(&self.undo_log, report.count).await;
+        if let (Some(watch), Some(0)) = (&self.flow, heartbeats.as_ref().and_then(|report| report.count.missing)) {
+            watch.close_trials(&self.undo_log).await;
         }
         // Last of all, so that a process has had the most time to end.
         if end == RunEnd::Done {

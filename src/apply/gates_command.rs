@@ -1,9 +1,9 @@
 //! The gates now, outside of a rollout: the same questions that a rollout waits for, about every running instance.
 //! Nothing is changed or locked.
 
-use crate::desired::{DesiredService, Instance, Platform};
+use crate::desired::{DesiredService, Platform};
 use crate::host::{Connections, Question, Services};
-use crate::inventory::{GateAnswer, InstanceObservation, Inventory, ProcessObservation, Verdict};
+use crate::inventory::{GateAnswer, InstanceObservation, Inventory, Observation, ProcessObservation, Verdict};
 use crate::model::{Gate, InstanceId, ServiceName};
 use crate::plan::{GateKind, PlanOptions};
 use futures::StreamExt as _;
@@ -55,18 +55,12 @@ pub async fn gates(
 ) -> BTreeMap<ServiceName, Vec<GateAnswer>> {
     let services = connections.services();
     let deadline = Instant::now() + ALL_WITHIN;
-    let selected = platform
-        .services
-        .values()
-        .filter(|service| service.instances.iter().any(|id| options.selects(id, &service.name)));
-    let mut gates: BTreeMap<ServiceName, Vec<GateAnswer>> = BTreeMap::new();
-    let mut questions = Vec::new();
-    for service in selected {
-        gates.insert(service.name.clone(), Vec::new());
-        questions.extend(questions_about(platform, inventory, service, options));
-    }
+    let is_selected = |service: &&DesiredService| service.instances.iter().any(|id| options.selects(id, &service.name));
+    let selected = || platform.services.values().filter(is_selected);
+    let mut gates: BTreeMap<_, _> = selected().map(|service| (service.name.clone(), Vec::new())).collect();
+    let questions = selected().flat_map(|service| questions_about(inventory, service, options));
     let services = &*services;
-    let answers = questions.into_iter().map(|question| async move {
+    let answers = questions.map(|question| async move {
         let verdict = answer(services, &question, deadline).await;
         (question.service.clone(), GateAnswer { gate: question.gate, instance: question.instance, verdict })
     });
@@ -80,98 +74,49 @@ pub async fn gates(
 
 /// The questions about one service: its gates first, then those about each instance.
 fn questions_about<'a>(
-    platform: &'a Platform,
     inventory: &Inventory,
     service: &'a DesiredService,
     options: &PlanOptions,
 ) -> Vec<PendingQuestion<'a>> {
     let mut ids: Vec<&InstanceId> = service.instances.iter().collect();
     ids.sort();
-    let running: Vec<InstanceId> =
-        ids.iter().filter(|id| seen(inventory, id).is_some_and(runs)).map(|id| (*id).clone()).collect();
-    if running.is_empty() {
-        return Vec::new();
+    let running = |id| inventory.instance(id).filter(|seen| matches!(seen.process, ProcessObservation::Running(_)));
+    let members: Vec<InstanceId> = ids.iter().copied().filter(|id| running(id).is_some()).cloned().collect();
+    let (module, service, mut questions) = (&service.module, &service.name, Vec::new());
+    if members.is_empty() {
+        return questions;
     }
-    let selected: Vec<&InstanceId> = ids.into_iter().filter(|id| options.selects(id, &service.name)).collect();
-    let mut questions = service_questions(service, &running);
-    questions.extend(ready_questions(platform, inventory, service, &selected));
-    for rule in &service.module.safe_to_stop {
-        for id in selected.iter().filter(|id| running.contains(id)) {
-            let question = Question::Safe { instance: (*id).clone(), rule: rule.name.clone() };
-            questions.push(PendingQuestion {
-                service: &service.name,
-                gate: rule.name.to_string(),
-                instance: Some((*id).clone()),
-                source: AnswerSource::Question(question),
-                twice: false,
-            });
+    let mut add = |name: &str, instance: Option<&InstanceId>, source, gate: Option<&Gate>| {
+        let twice = gate.is_some_and(Gate::wants_twice);
+        questions.push(PendingQuestion { service, gate: name.to_owned(), instance: instance.cloned(), source, twice });
+    };
+    let gates =
+        [("healthy", GateKind::Healthy, &module.healthy), ("converged", GateKind::Converged, &module.converged)];
+    for (name, kind, gate) in gates.into_iter().filter(|(_, _, gate)| gate.is_some()) {
+        let question = Question::of_service(service.clone(), kind, members.clone());
+        add(name, None, AnswerSource::Question(question), gate.as_ref());
+    }
+    if !module.rolling.last.is_empty() && members.len() > 1 {
+        add("leader", None, AnswerSource::Leader(members), None);
+    }
+    ids.retain(|id| {
+        options.selects(id, service) && inventory.hosts.get(&id.host).and_then(Observation::seen).is_some()
+    });
+    for id in ids.iter().copied() {
+        // At the version that it runs: one that waits for its upgrade is not broken.
+        let source = match running(id).map(|seen| seen.version_of(module)) {
+            Some(version) => AnswerSource::Question(Question::Serves { instance: id.clone(), version }),
+            None => AnswerSource::Known(down(inventory.instance(id))),
+        };
+        add("ready", Some(id), source, module.ready.as_ref());
+    }
+    for rule in &module.safe_to_stop {
+        for id in ids.iter().copied().filter(|id| running(id).is_some()) {
+            let question = Question::Safe { instance: id.clone(), rule: rule.name.clone() };
+            add(rule.name.as_str(), Some(id), AnswerSource::Question(question), None);
         }
     }
     questions
-}
-
-/// The gates of the whole service, and whether it has a leader.
-fn service_questions<'a>(service: &'a DesiredService, running: &[InstanceId]) -> Vec<PendingQuestion<'a>> {
-    let module = &service.module;
-    let question = |gate: &str, source: AnswerSource, twice: bool| PendingQuestion {
-        service: &service.name,
-        gate: gate.to_owned(),
-        instance: None,
-        source,
-        twice,
-    };
-    let mut questions = Vec::new();
-    let gates =
-        [("healthy", GateKind::Healthy, &module.healthy), ("converged", GateKind::Converged, &module.converged)];
-    for (name, kind, gate) in gates {
-        let Some(gate) = gate else { continue };
-        let question_to_service = Question::of_service(service.name.clone(), kind, running.to_vec());
-        questions.push(question(name, AnswerSource::Question(question_to_service), Gate::wants_twice(gate)));
-    }
-    if !module.rolling.last.is_empty() && running.len() > 1 {
-        questions.push(question("leader", AnswerSource::Leader(running.to_vec()), false));
-    }
-    questions
-}
-
-/// Whether each selected instance on an observed host is ready.
-fn ready_questions<'a>(
-    platform: &Platform,
-    inventory: &Inventory,
-    service: &'a DesiredService,
-    selected: &[&InstanceId],
-) -> Vec<PendingQuestion<'a>> {
-    let is_observed = |id: &&&InstanceId| inventory.hosts.get(&id.host).is_some_and(|host| host.seen().is_some());
-    let question = |id: &&InstanceId| {
-        let observation = seen(inventory, id);
-        let source = match observation.filter(|observation| runs(observation)) {
-            None => AnswerSource::Known(down(observation)),
-            Some(observation) => AnswerSource::Question(serves(platform.declared.get(*id)?, observation)),
-        };
-        let twice = service.module.ready.as_ref().is_some_and(Gate::wants_twice);
-        Some(PendingQuestion {
-            service: &service.name,
-            gate: "ready".to_owned(),
-            instance: Some((*id).clone()),
-            source,
-            twice,
-        })
-    };
-    selected.iter().filter(is_observed).filter_map(question).collect()
-}
-
-fn seen<'i>(inventory: &'i Inventory, id: &InstanceId) -> Option<&'i InstanceObservation> {
-    inventory.hosts.get(&id.host)?.seen()?.instances.get(id.role.as_str())
-}
-
-const fn runs(observation: &InstanceObservation) -> bool {
-    matches!(observation.process, ProcessObservation::Running(_))
-}
-
-/// Asks whether an instance serves at the version that it runs: one that waits for its upgrade is not broken.
-fn serves(declared: &Instance, observation: &InstanceObservation) -> Question {
-    let version = observation.version_of(&declared.module);
-    Question::Serves { instance: declared.id.clone(), version }
 }
 
 /// The answer for an instance that does not run.

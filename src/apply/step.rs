@@ -1,6 +1,6 @@
 //! One step of a plan, turned into operations on hosts and questions to services.
 
-use super::flow::{FlowWatch, SettingCanary};
+use super::flow::SettingCanary;
 use super::report::{Cause, EventKind, EventSubject, Halt, StepError};
 use super::roll::{Executor, PickStep};
 use super::run::{EarlyEnd, Mutation, StepSite, Wait};
@@ -24,6 +24,8 @@ impl Executor<'_> {
         if let Some(watch) = &self.flow {
             site.or_halt(Box::pin(watch.check_before(step)).await).await?;
         }
+        let watch = self.flow.as_ref().filter(|watch| !watch.is_waived());
+        let canary = |setting| SettingCanary { watch, undo_log: &self.undo_log, site, setting };
         match &step.kind {
             StepKind::Roll(roll) => Box::pin(self.roll(step, roll, None)).await?,
             StepKind::PickNext { candidates, rule, budget, take, except, together } => {
@@ -34,14 +36,12 @@ impl Executor<'_> {
             StepKind::Repair { service, instance, setting, value } => {
                 let (instance, ends) = (instance.as_ref(), EarlyEnd::AtInterrupt);
                 let setting = SettingAccess { instance, ends, ..self.run.setting(&step.id, service, setting) };
-                let canary = SettingCanary { watch: self.gate_watch(step), undo_log: &self.undo_log, site, setting };
-                Box::pin(canary.write(step, value)).await?;
+                Box::pin(canary(setting).write(step, value)).await?;
             }
             StepKind::Undo { host, record, service, setting, on_trial: true } => {
                 let instance = self.run.observed(host).and_then(|seen| seen.undo.get(record)?.owner());
                 let setting = SettingAccess { instance, ..self.run.setting(&step.id, service, setting) };
-                let canary = SettingCanary { watch: self.gate_watch(step), undo_log: &self.undo_log, site, setting };
-                Box::pin(canary.end_trial(canary.trials().len())).await?;
+                Box::pin(canary(setting).end_trials()).await?;
             }
             _ => {
                 let done = Box::pin(self.single_action(step, site)).await;
@@ -50,11 +50,6 @@ impl Executor<'_> {
         }
         site.tell_end(began.elapsed()).await;
         Ok(())
-    }
-
-    /// The flow, if the plan waits for heartbeats after this step.
-    fn gate_watch(&self, step: &Step) -> Option<&FlowWatch<'_>> {
-        self.flow.as_ref().filter(|_| self.run.plan.heartbeat_gate(step).is_some())
     }
 
     /// Does a step that is one action. A host is compared with the plan first.
@@ -187,7 +182,7 @@ impl Executor<'_> {
         self.run.wait(&wait, &question).await?;
         if gate == GateKind::Converged {
             self.health.tell_remaining_faults(service).await;
-        } else if let Some(watch) = self.gate_watch(step)
+        } else if let Some(watch) = self.flow.as_ref().filter(|_| self.run.plan.heartbeat_gate(step).is_some())
             && let Some(carried) = watch.gate_of_carriers(wait.subject, members)
         {
             Box::pin(watch.pass(&step.id, &carried)).await?;

@@ -156,7 +156,7 @@ pub(super) fn is_stopped(inventory: &Inventory, one: &Instance) -> bool {
     hold(inventory, one).is_some_and(|hold| hold.what == HoldKind::Stopped)
 }
 
-fn hold<'a>(inventory: &'a Inventory, one: &Instance) -> Option<&'a Hold> {
+pub(super) fn hold<'a>(inventory: &'a Inventory, one: &Instance) -> Option<&'a Hold> {
     seen(inventory, one)?.held.as_ref().filter(|held| held.holds(one.content_generation))
 }
 

@@ -24,7 +24,7 @@ pub(crate) use phased_change::{ran_with, recorded_phase};
 pub(crate) use settled::failed_setting_rules;
 pub use settled::overridden;
 pub use tls::{CertificateFlaw, TlsChanges, TlsDifference};
-pub(crate) use unread::unread_settings;
+pub(crate) use unread::{unread_overrides, unread_settings};
 pub use upgrade_rounds::{Round, Rounds, rounds};
 
 use crate::desired::{Acceptance, Platform};
@@ -238,7 +238,7 @@ pub fn diff(platform: &Platform, inventory: &Inventory) -> (Vec<Change>, Vec<Fil
     for service in platform.services.values() {
         settled::compare(platform, service, inventory, &mut changes);
     }
-    if has_rollback_hold(platform, &changes) {
+    if is_change_held_back(platform, &changes) {
         changes.retain(|change| !matches!(change, Change::Description { .. }));
     }
     (changes, diffs)
@@ -251,7 +251,7 @@ pub fn version_change(module: &Name, from: &Version, to: &Version) -> String {
 
 /// Whether an instance is held at its previous generation, or was stopped after the declared one had failed. Then the
 /// declared files are not applied everywhere, and the hosts keep the description that they have.
-pub fn has_rollback_hold(platform: &Platform, changes: &[Change]) -> bool {
+pub fn is_change_held_back(platform: &Platform, changes: &[Change]) -> bool {
     changes.iter().any(|change| {
         let Change::Held { instance, held } = change else { return false };
         held.what == HoldKind::RolledBack

@@ -22,7 +22,7 @@ pub struct HostFacts {
     /// `USER` or `USER:GROUP` of roles, where the user or the group does not exist.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub missing_users: BTreeSet<String>,
-    /// Roles whose process runs and keeps ending, with the number of its restarts by the supervisor.
+    /// Roles whose process keeps ending, with the number of its restarts by the supervisor.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub crash_loops: BTreeMap<String, u32>,
     /// Kernel settings by name.

@@ -170,10 +170,14 @@ process() {
     done 2>/dev/null <"/proc/$pid/cgroup"
 }
 
-# crash_loop FIELD…: reports the process of $role, with these fields in /proc, if it is younger than 30 seconds and its
-# supervisor has restarted it three times since es_cluster started it
+# crash_loop FIELD…: reports the process of $role, with these fields in /proc, if it has ended or is younger than 30
+# seconds, and its supervisor has restarted it three times since es_cluster started it
 crash_loop() {
-    [ $# -ge 20 ] && read -r since_boot _ </proc/uptime && [ $((${since_boot%.*} - ${20} / 100)) -lt 30 ] || return 0
+    if [ $# -ge 20 ]; then
+        read -r since_boot _ </proc/uptime && [ $((${since_boot%.*} - ${20} / 100)) -lt 30 ] || return 0
+    elif [ ! -e "run/$role.proc" ] || [ ! -e "conf/$role/current/supervisor.conf" ]; then
+        return 0
+    fi
     restarts=0
     if [ -n "$process_unit" ]; then
         # systemd counts them from version 235 on.

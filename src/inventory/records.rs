@@ -116,12 +116,23 @@ pub struct SettingTrial {
     pub written: Name,
     /// Whether it is a setting of the record's instance, and not of the whole service.
     pub of_instance: bool,
+    /// The value that was written.
+    pub value: serde_json::Value,
+    /// When, in seconds since 1970.
+    pub since: u64,
+    /// Whether it has failed and was put back. The record then stays until heartbeats arrive again.
+    pub is_put_back: bool,
 }
 
 impl UndoRecord {
     /// The instance that has the setting; `None` if the whole service has it.
     pub fn owner(&self) -> Option<&InstanceId> {
         self.trial.as_ref().filter(|trial| trial.of_instance).map(|_| &self.instance)
+    }
+
+    /// Its trial, if the written value may still be in effect.
+    pub fn open_trial(&self) -> Option<&SettingTrial> {
+        self.trial.as_ref().filter(|trial| !trial.is_put_back)
     }
 
     /// Whether it is the trial of this setting.

@@ -185,8 +185,12 @@ pub(super) fn change_line<'a>(change: &Change, diffs: &Diffs<'a>) -> ChangeLine<
         Change::NotHealthy { says, .. } => line('!', &format!("not healthy: {}", printable(says, LONGEST))),
         Change::UndoLeft { service, setting, value, on_trial, .. } => {
             let value = printable(&value.to_string(), LONGEST);
-            let state = if *on_trial { "on trial; unless heartbeats arrive," } else { "changed;" };
-            line('!', &format!("an interrupted run left {setting} of {service} {state} it is set back to {value}"))
+            let (run, state) = if *on_trial {
+                ("earlier", "on trial; before that it was")
+            } else {
+                ("interrupted", "changed; it is set back to")
+            };
+            line('!', &format!("an {run} run left {setting} of {service} {state} {value}"))
         }
         Change::Setting { setting, observed, repair, .. } => {
             let repair = printable(&repair.to_string(), LONGEST);

@@ -108,5 +108,8 @@ fn steps(maintenance: &MaintenancePlan, work: &MaintenanceWork) -> Vec<String> {
         steps.push(format!("reboot (at most {})", duration(request.boot_within)));
     }
     steps.push("start them, and wait until their services are healthy".to_owned());
+    if maintenance.plan.heartbeats.as_ref().is_some_and(|gates| gates.at_end) {
+        steps.push("wait for the heartbeats that they carry; after a canary and the last host, for all".to_owned());
+    }
     steps
 }

@@ -210,6 +210,9 @@ fn instance_status(platform: &Platform, declared: &Instance, inventory: &Invento
         ProcessObservation::Running(running) => running,
         ProcessObservation::Dead { .. } => {
             status.state = "died";
+            if let Some(ends) = host.facts.crash_loops.get(id.role.as_str()).filter(|_| observed.held.is_none()) {
+                status.note = format!("its process keeps ending, {ends} times so far; see `esplan logs {id}`");
+            }
             return status;
         }
         ProcessObservation::Absent => {

@@ -107,6 +107,8 @@ fn an_unread_source_of_overrides_refuses_a_plan_that_repairs_nothing() {
     unread.services.values_mut().next().expect("a service").settings.insert(name("limit"), Err("timeout".to_owned()));
     let refused = planned(&platform, &unread, &PlanOptions::default());
     assert!(refused.may_lack_steps() && !refused.applyable());
+    let with_new_files = store("1.0.0", "", &rules.replace("a=1", "a=2"));
+    assert!(!planned(&with_new_files, &unread, &PlanOptions::default()).may_lack_steps(), "they may be the cure");
     for verdict in unread.services.values_mut().flat_map(|service| service.ready.values_mut()) {
         *verdict = Verdict::no("refused");
     }

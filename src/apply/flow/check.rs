@@ -79,22 +79,29 @@ impl FlowWatch<'_> {
         let (inventory, writer) = (self.run.inventory, self.flow.senders.values().next().map(|sender| sender.writer));
         let uses = self.flow.service.module.uses.iter();
         let used: Vec<ServiceName> = uses.filter_map(|used| writer?.used_service(&used.name)).collect();
-        let should_run =
-            |id: &&_| inventory.instance(id).is_some_and(|seen| seen.current.is_some() && seen.held.is_none());
         let is_broken = |service: &DesiredService| {
             inventory.services.get(&service.name).is_some_and(|seen| {
-                service.instances.iter().filter(should_run).any(|id| seen.ready.get(id).is_none_or(Verdict::fails))
-                    || seen.healthy.as_ref().is_some_and(Verdict::fails)
-                    || seen.faults.values().any(Result::is_ok)
+                let is_unhealthy = seen.healthy.as_ref().is_some_and(Verdict::fails);
+                self.had_broken_instance(service) || is_unhealthy || seen.faults.values().any(Result::is_ok)
             })
         };
         let mut stores = self.run.platform.services.values().filter(|one| used.is_empty() || used.contains(&one.name));
         self.state().may_await_carriers || stores.any(is_broken)
     }
 
+    /// Whether the plan has found an instance that should serve, and does not.
+    pub(super) fn had_broken_instance(&self, service: &DesiredService) -> bool {
+        let inventory = self.run.inventory;
+        service.instances.iter().any(|id| {
+            let ready = inventory.services.get(&service.name).and_then(|seen| seen.ready.get(id));
+            let should_run = inventory.instance(id).is_some_and(|seen| seen.current.is_some() && seen.held.is_none());
+            should_run && ready.is_none_or(Verdict::fails)
+        })
+    }
+
     /// Waits for the next heartbeat of each host, and notes the hosts from which it arrives.
     async fn check(&self, step: &StepId) -> Result<(), StepError> {
-        if self.run.plan.waives(self.flow.service.module.heartbeats_waiver().as_str()) {
+        if self.is_waived() {
             return Ok(());
         }
         let mut unknown = self.hosts();
@@ -180,7 +187,7 @@ impl FlowWatch<'_> {
         };
         let mut warnings = Vec::new();
         if !broken.is_empty() {
-            let waits = if flow.before.is_none() { "no gate waits" } else { "only the end of the run waits" };
+            let waits = if flow.expected.is_disjoint(&broken) { "no gate waits" } else { "the end of the run waits" };
             warnings.push(format!("heartbeats from {} do not arrive {when}; {waits} for them", named(&broken)));
         }
         if is_partial && !was_partial {

@@ -4,6 +4,7 @@ use super::state::SentHeartbeats;
 use super::{FlowWatch, named};
 use crate::apply::report::{HeartbeatReport, RunEnd};
 use crate::apply::run::{EarlyEnd, Unmet, Wait};
+use crate::apply::settings::UndoLog;
 use crate::history::HeartbeatCount;
 use crate::inventory::{HeartbeatArrivals, HeartbeatRange};
 use crate::model::HostName;
@@ -19,8 +20,12 @@ type SentByHost = BTreeMap<HostName, Vec<SentHeartbeats>>;
 
 impl FlowWatch<'_> {
     /// Reads where each host is in its count when the run begins.
-    pub(crate) async fn begin_count(&self) {
+    pub(crate) async fn begin_count(&self, undo_log: &UndoLog<'_>) {
         self.state().stopped = self.stopped_hosts();
+        // While a setting is on trial, missing heartbeats are no older fault.
+        if !self.is_waived() && !undo_log.find(|undo| undo.record.open_trial().is_some()).is_empty() {
+            self.state().expected = self.hosts().into_iter().filter(|host| !self.is_new(host)).collect();
+        }
         _ = self.run.unless_interrupted(EarlyEnd::AtInterrupt, self.read_last(&self.hosts())).await;
     }
 

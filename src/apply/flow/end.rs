@@ -3,7 +3,7 @@
 
 use super::FlowWatch;
 use super::wait::{AwaitedHeartbeats, HeartbeatDemand};
-use crate::apply::report::{ALL_DONE, Halt, StepError};
+use crate::apply::report::{ALL_DONE, Cause, Halt, StepError};
 use crate::apply::run::Wait;
 use crate::inventory::WrittenHeartbeat;
 use crate::model::HostName;
@@ -12,6 +12,13 @@ use crate::plan::ActionKind;
 impl FlowWatch<'_> {
     /// Waits for new heartbeats after the last step, unless a canary has seen them since the last change.
     pub(crate) async fn prove(&self) -> Result<(), Halt> {
+        let withheld = self.state().withheld.take();
+        if let Some((step, why)) = withheld {
+            let waiver = self.flow.service.module.heartbeats_waiver();
+            let trouble = StepError::new(Cause::Unsafe, format!("{why} (to write it anyway: --waive {waiver}=REASON)"));
+            let halt = self.run.site(&step, self.subject()).halt(&trouble).await;
+            return Err(halt.amended(|report| "the other steps are done".clone_into(&mut report.then)));
+        }
         let last_change = self.run.plan.steps.iter().rfind(|step| step.may_disturb_flow());
         let Some(step) = last_change.filter(|_| self.needs_proof()) else { return Ok(()) };
         let wait = self.wait(&step.id, self.subject());

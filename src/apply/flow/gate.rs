@@ -134,15 +134,12 @@ impl FlowWatch<'_> {
             && self.flow.forwarders.iter().all(forwards)
     }
 
+    /// Whether the plan has no evidence against another service: an instance that does not run or serve, or a gate that fails.
     fn were_others_up(&self, service: &ServiceName) -> bool {
-        self.run.platform.services.values().all(|other| other.name == *service || !self.was_broken(other))
-    }
-
-    /// Whether the plan has evidence against a service: an instance that does not run or serve, or a gate that fails.
-    fn was_broken(&self, service: &DesiredService) -> bool {
-        self.run.inventory.services.get(&service.name).is_none_or(|seen| {
-            service.instances.iter().any(|id| seen.ready.get(id).is_none_or(Verdict::fails))
-                || seen.healthy.as_ref().is_none_or(Verdict::fails)
+        let may_hold = |verdict: Option<&Verdict>| verdict.is_some_and(|verdict| !verdict.fails());
+        self.run.platform.services.values().filter(|other| other.name != *service).all(|other| {
+            let Some(seen) = self.run.inventory.services.get(&other.name) else { return false };
+            may_hold(seen.healthy.as_ref()) && other.instances.iter().all(|id| may_hold(seen.ready.get(id)))
         })
     }
 }

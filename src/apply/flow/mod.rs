@@ -47,6 +47,10 @@ impl<'r> FlowWatch<'r> {
         locked(&self.state)
     }
 
+    pub(crate) fn is_waived(&self) -> bool {
+        self.run.plan.waives(self.flow.service.module.heartbeats_waiver().as_str())
+    }
+
     /// Notes a change, after which the end of the run needs new heartbeats.
     pub(crate) fn note_change(&self, service: &ServiceName) {
         self.state().changed.insert(service.clone());
@@ -70,13 +74,11 @@ impl<'r> FlowWatch<'r> {
     /// The hosts whose writer, or each of whose carriers, is stopped on purpose: by this run, or by a hold that it keeps.
     fn stopped_hosts(&self) -> BTreeSet<HostName> {
         let (mut stops, mut starts) = (BTreeSet::new(), BTreeSet::new());
-        for step in &self.run.plan.steps {
-            for roll in step.kind.rolls() {
-                if step.wave == Some(Wave::Stop) {
-                    stops.insert(&roll.instance);
-                } else if roll.starts() {
-                    starts.insert(&roll.instance);
-                }
+        for (step, roll) in self.run.plan.rolls() {
+            if step.wave == Some(Wave::Stop) {
+                stops.insert(&roll.instance);
+            } else if roll.starts() {
+                starts.insert(&roll.instance);
             }
         }
         let is_stopped = |instance: &Instance| {

@@ -3,18 +3,21 @@
 
 use super::FlowWatch;
 use crate::apply::report::{Cause, Halt, NOTHING_ELSE, StepError};
-use crate::apply::run::{EarlyEnd, StepSite};
+use crate::apply::run::{EarlyEnd, StepSite, seconds_since_1970};
 use crate::apply::settings::{SettingAccess, Undo, UndoLog};
-use crate::desired::Instance;
-use crate::history::HeartbeatCount;
-use crate::inventory::{SettingTrial, UndoRecord, Verdict};
+use crate::inventory::{SettingTrial, UndoRecord};
 use crate::model::Name;
 use crate::plan::{ActionKind, HeartbeatGate, Step};
 use serde_json::Value;
+use std::time::Duration;
+
+/// How long after its write a setting is blamed for missing heartbeats. Later they may have any cause, and the way back
+/// from a longer retention would delete more and more.
+const BLAMED_FOR: Duration = Duration::from_hours(1);
 
 /// A step that writes a setting, or ends its trial.
 pub(crate) struct SettingCanary<'s> {
-    /// `None` if the plan has no wait for heartbeats after the step.
+    /// `None` if the run waits for no heartbeats.
     pub(crate) watch: Option<&'s FlowWatch<'s>>,
     pub(crate) undo_log: &'s UndoLog<'s>,
     pub(crate) site: &'s StepSite<'s>,
@@ -24,34 +27,65 @@ pub(crate) struct SettingCanary<'s> {
 impl SettingCanary<'_> {
     /// Writes the setting, and has heartbeats judge it where they can.
     pub(crate) async fn write(&self, step: &Step, value: &Value) -> Result<(), Halt> {
-        let lost = self.trials();
+        if let Some(watch) = self.watch.filter(|watch| watch.lacks_heartbeats() && self.was_tried(value)) {
+            let why = format!("{} was not written: heartbeats are missing since a trial of that value", self.name());
+            watch.warn(why.clone()).await;
+            watch.state().withheld = Some((step.id.clone(), why));
+            return Ok(());
+        }
+        let suspects = self.clear_earlier_trials().await?;
         let is_judged = self.site.or_halt(self.begin_trial(step, value).await).await?;
-        let written = self.site.recorded(ActionKind::Repair, self.setting.write(value)).await;
-        if let Err(trouble) = written {
+        if let Err(trouble) = self.site.recorded(ActionKind::Repair, self.setting.write(value)).await {
             let then = "a write without an answer may have taken effect; the next esapply finds that out";
             let halt = self.site.halt(&StepError { action: None, ..trouble }).await;
             return Err(halt.amended(|report| report.then = format!("{then}; {NOTHING_ELSE}")));
         }
-        if is_judged || !lost.is_empty() { self.end_trial(lost.len()).await } else { Ok(()) }
+        if is_judged || !suspects.is_empty() { self.judge(&suspects).await } else { Ok(()) }
     }
 
-    /// The open trials of the setting, the oldest one first.
-    pub(crate) fn trials(&self) -> Vec<Undo> {
+    /// Ends the trials that earlier runs have left.
+    pub(crate) async fn end_trials(&self) -> Result<(), Halt> {
+        let suspects = self.clear_earlier_trials().await?;
+        if suspects.is_empty() { Ok(()) } else { self.judge(&suspects).await }
+    }
+
+    fn name(&self) -> String {
+        let SettingAccess { service, instance, name, .. } = self.setting;
+        format!("the setting {name} of {}", instance.map_or_else(|| service.to_string(), ToString::to_string))
+    }
+
+    /// The trials of the setting, the oldest one first.
+    fn trials(&self) -> Vec<Undo> {
         let SettingAccess { service, instance, name, .. } = self.setting;
         self.undo_log.find(|undo| undo.record.is_trial_of(service, instance, name))
     }
 
+    /// Whether the value has a trial, on any instance.
+    fn was_tried(&self, value: &Value) -> bool {
+        let of_service = self.undo_log.find(|undo| undo.record.service == *self.setting.service);
+        let mut trials = of_service.into_iter().filter_map(|undo| undo.record.trial);
+        trials.any(|trial| trial.written == *self.setting.name && trial.value == *value)
+    }
+
+    /// Removes the records of the trials that can't be why heartbeats are missing. Returns the others.
+    async fn clear_earlier_trials(&self) -> Result<Vec<Undo>, Halt> {
+        let lacks_heartbeats = self.watch.is_some_and(FlowWatch::lacks_heartbeats);
+        let is_suspect = |undo: &Undo| lacks_heartbeats && undo.record.open_trial().is_some();
+        let (suspects, cleared): (Vec<_>, Vec<_>) = self.trials().into_iter().partition(is_suspect);
+        self.accept(&cleared).await.map(|()| suspects)
+    }
+
     /// Records what would put the setting back, if anything does. Returns whether heartbeats judge the write.
     async fn begin_trial(&self, step: &Step, new: &Value) -> Result<bool, StepError> {
-        let Some(watch) = self.watch else { return Ok(false) };
+        let Some((watch, gate)) = self.watch.zip(self.site.run.plan.heartbeat_gate(step)) else { return Ok(false) };
         let is_in_doubt = watch.unexplained_doubt().is_some();
         if watch.state().working.is_empty() && !is_in_doubt {
             return Ok(false);
         }
         match if step.no_return { None } else { self.read_reversal(new).await? } {
-            Some((setting, value)) => self.record_trial(setting, value).await.map(|()| true),
+            Some((setting, value)) => self.record_trial(setting, value, new).await.map(|()| true),
             // Such as a new password, which the carriers get later in this run. To halt between the two would keep the flow broken.
-            None if watch.run.plan.heartbeat_gate(step) == Some(HeartbeatGate::CanaryIfReversible) => {
+            None if gate == HeartbeatGate::CanaryIfReversible => {
                 watch.state().may_await_carriers = true;
                 Ok(false)
             }
@@ -79,91 +113,96 @@ impl SettingCanary<'_> {
     }
 
     /// The record of a whole service is on the host of its first installed instance.
-    async fn record_trial(&self, setting: Name, value: Value) -> Result<(), StepError> {
+    async fn record_trial(&self, setting: Name, value: Value, new: &Value) -> Result<(), StepError> {
         let SettingAccess { run, service, instance: owner, name, .. } = self.setting;
         let Some(instance) = owner.or(run.members_of(service).find(|id| run.is_installed(id))).cloned() else {
             return Ok(());
         };
         let owned_by = owner.map_or(service.as_str(), |id| id.role.as_str());
         let file = format!("{owned_by}.{name}.trial-{:04}.json", self.trials().len() + 1);
-        let trial = Some(SettingTrial { written: name.clone(), of_instance: owner.is_some() });
-        run.look(&instance.host).await?;
-        let record = UndoRecord { service: service.clone(), instance, setting, value, trial };
-        run.locks_held().await?;
-        self.undo_log.save(file, record).await
+        let (written, of_instance, since) = (name.clone(), owner.is_some(), seconds_since_1970());
+        let trial = Some(SettingTrial { written, of_instance, value: new.clone(), since, is_put_back: false });
+        self.undo_log.save(file, UndoRecord { service: service.clone(), instance, setting, value, trial }).await
     }
 
-    /// Waits for heartbeats, and accepts the setting or puts it back. The first `lost` trials are those of earlier runs.
-    pub(crate) async fn end_trial(&self, lost: usize) -> Result<(), Halt> {
-        let (site, mut trials) = (self.site, self.trials());
-        let setting = format!("the setting {} of {}", self.setting.name, self.setting.service);
-        let Some(watch) = self.watch else { return site.or_halt(self.accept(&trials).await).await };
-        if lost > 0 && watch.is_broken_by_instances() {
-            watch.warn(format!("{setting} stays on trial while instances are down; the next esapply judges it")).await;
+    /// Waits for heartbeats, and accepts the setting or puts it back. `suspects` are its trials of earlier runs.
+    async fn judge(&self, suspects: &[Undo]) -> Result<(), Halt> {
+        let (Some(watch), site, mut trials) = (self.watch, self.site, self.trials()) else { return Ok(()) };
+        if let Some(why) = suspects.iter().find_map(|undo| watch.why_not_blamed(undo.record.open_trial()?)) {
+            watch.warn(format!("{} stays on trial, because {why}", self.name())).await;
             return Ok(());
         }
-        let gate = watch.gate_of_canary(site.subject.clone(), lost > 0 || watch.unexplained_doubt().is_some());
+        let lacks_baseline = !suspects.is_empty() || watch.unexplained_doubt().is_some();
+        let gate = watch.gate_of_canary(site.subject.clone(), lacks_baseline);
         let Err(trouble) = site.recorded(ActionKind::AwaitHeartbeats, watch.pass(site.step, &gate)).await else {
-            return site.or_halt(self.accept(&trials).await).await;
+            return self.accept(&trials).await;
         };
         let (halt, is_interrupted) = (site.halt(&trouble).await, trouble.cause == Cause::Halted);
-        // An interrupt takes back only what this run has written.
-        trials.drain(..if is_interrupted { lost } else { 0 });
+        // Without evidence the run takes back only what it has written itself.
+        if trouble.expiry.is_none() || trouble.is_unanswered() {
+            trials.drain(..suspects.len());
+        }
         let goes_back = is_interrupted || (trouble.cause == Cause::Gate && site.run.rolls_back());
-        let left = if !goes_back || (trials.is_empty() && lost > 0) {
+        let left = if !goes_back || (trials.is_empty() && !suspects.is_empty()) {
             "was left as it is".to_owned()
         } else if trials.is_empty() {
             "can't be put back: declare what it was, and run esapply again".to_owned()
         } else if let Err(trouble) = self.put_back(&trials).await {
             format!("could not be put back: {}", trouble.why)
         } else {
-            let blamed = if lost > 0 { watch.hosts() } else { Vec::new() };
-            watch.state().expected.extend(blamed);
             watch.state().put_back.extend(trials);
             "was put back".to_owned()
         };
         if is_interrupted {
-            watch.warn(format!("{setting} {left}")).await;
+            watch.warn(format!("{} {left}", self.name())).await;
         }
-        Err(halt.amended(|report| report.then = format!("{setting} {left}; {NOTHING_ELSE}")))
+        Err(halt.amended(|report| report.then = format!("{} {left}; {NOTHING_ELSE}", self.name())))
     }
 
-    async fn accept(&self, trials: &[Undo]) -> Result<(), StepError> {
+    async fn accept(&self, trials: &[Undo]) -> Result<(), Halt> {
         for undo in trials.iter().rev() {
-            self.site.run.look(&undo.host).await?;
-            self.site.recorded(ActionKind::Accept, self.undo_log.discard(undo)).await?;
+            self.site.act(ActionKind::Accept, self.undo_log.discard(undo)).await?;
         }
         Ok(())
     }
 
-    /// The records stay while the flow recovers: after a kill, the next run would take the backlog for an older fault.
+    /// The records stay while the flow recovers: the next run would take the backlog for an older fault.
     async fn put_back(&self, trials: &[Undo]) -> Result<(), StepError> {
-        for undo in trials.iter().rev() {
-            self.site.recorded(ActionKind::PutBack, self.undo_log.write_saved(self.site.step, &undo.record)).await?;
+        for Undo { name, record, .. } in trials.iter().rev().cloned() {
+            self.site.recorded(ActionKind::PutBack, self.undo_log.write_saved(self.site.step, &record)).await?;
+            let trial = record.trial.map(|trial| SettingTrial { is_put_back: true, ..trial });
+            // Without this mark the next run only puts it back once more.
+            _ = self.undo_log.save(name, UndoRecord { trial, ..record }).await;
         }
         Ok(())
     }
 }
 
 impl FlowWatch<'_> {
-    /// After the count of heartbeats, which waits for the flow unless it is interrupted: removes the records of the settings
-    /// that were put back.
-    pub(crate) async fn close_trials(&self, undo_log: &UndoLog<'_>, count: HeartbeatCount) -> Result<(), StepError> {
+    /// When all heartbeats have arrived: removes the records of the settings that were put back. One that stays is in the next plan.
+    pub(crate) async fn close_trials(&self, undo_log: &UndoLog<'_>) {
         let put_back = std::mem::take(&mut self.state().put_back);
-        for undo in put_back.iter().rev().filter(|_| count.missing == Some(0) || !self.run.cancel.is_requested()) {
-            self.run.locks_held().await?;
-            undo_log.discard(undo).await?;
+        for undo in put_back.iter().rev() {
+            _ = undo_log.discard(undo).await;
         }
-        Ok(())
     }
 
-    /// Whether heartbeats were missing at the last check, and the plan has found an instance down that may be why.
-    fn is_broken_by_instances(&self) -> bool {
-        let (inventory, state) = (self.run.inventory, self.state());
-        let is_down = |instance: &Instance| {
-            let ready = inventory.services.get(&instance.service).and_then(|seen| seen.ready.get(&instance.id));
-            self.run.is_installed(&instance.id) && ready.is_none_or(Verdict::fails)
-        };
-        (state.is_partial || state.is_stopped()) && self.run.platform.declared.values().any(is_down)
+    fn lacks_heartbeats(&self) -> bool {
+        let state = self.state();
+        state.is_partial || state.is_stopped()
+    }
+
+    /// Why the trial of an earlier run is not put back, although heartbeats are missing. The end of the run still needs them.
+    fn why_not_blamed(&self, trial: &SettingTrial) -> Option<&'static str> {
+        let is_old = seconds_since_1970().abs_diff(trial.since) > BLAMED_FOR.as_secs();
+        let is_down = self.run.platform.services.values().any(|service| self.had_broken_instance(service))
+            || !self.hosts().iter().any(|host| self.has_way(host));
+        let reasons = [
+            (self.state().doubt.is_some(), "heartbeats can't be read"),
+            (is_down, "instances are down"),
+            (is_old, "it is more than an hour old; to take it back, declare what it was"),
+            (!self.run.rolls_back(), "`on-failure` rolls nothing back"),
+        ];
+        reasons.into_iter().find_map(|(applies, why)| applies.then_some(why))
     }
 }

@@ -4,6 +4,7 @@ use crate::apply::report::StepError;
 use crate::apply::settings::Undo;
 use crate::inventory::{HeartbeatRange, WrittenHeartbeat};
 use crate::model::{HostName, ServiceName};
+use crate::plan::StepId;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// What a run has found out about the flow.
@@ -27,6 +28,8 @@ pub(crate) struct FlowState {
     pub(super) changed: BTreeSet<ServiceName>,
     /// The trials of settings that were put back.
     pub(super) put_back: Vec<Undo>,
+    /// A step that has not written its setting, and why. The run goes on with its repairs, and fails at its end.
+    pub(super) withheld: Option<(StepId, String)>,
     /// Whether a host has written a burst.
     pub(super) has_burst: bool,
     /// Why the last check could not tell for any host whether its heartbeats arrive.

@@ -3,6 +3,7 @@
 use super::host::MaintainedHost;
 use super::turn::MaintenanceTurn;
 use crate::apply::report::Halt;
+use crate::apply::roll::Scrutiny;
 use crate::apply::run::EarlyEnd;
 use crate::host::Question;
 use crate::inventory::Verdict;
@@ -61,13 +62,17 @@ impl MaintenanceTurn<'_> {
         let mut part = self.with(&[first]);
         // A service that still recovers from the last turn would split the next one without need.
         part.wave().await_safe().await?;
-        let Err(objection) = self.wave().may_stop(true).await else { return Ok((self, None)) };
-        for host in self.hosts.iter().skip(1) {
-            part.hosts.push(host);
-            if part.wave().may_stop(false).await.is_err() {
-                part.hosts.pop();
+        let added = self.site.run.unless_interrupted(EarlyEnd::AtInterrupt, async {
+            let objection = self.wave().may_stop(Scrutiny::Full).await.err()?;
+            for host in self.hosts.iter().skip(1) {
+                part.hosts.push(host);
+                if part.wave().may_stop(Scrutiny::Rules).await.is_err() {
+                    part.hosts.pop();
+                }
             }
-        }
-        Ok((part, Some(objection)))
+            Some(objection)
+        });
+        let objection = self.site.or_halt(added.await).await?;
+        Ok((if objection.is_some() { part } else { self }, objection))
     }
 }

@@ -6,7 +6,7 @@ use super::Maintenance;
 use super::host::MaintainedHost;
 use super::work::{CommandOutput, WorkEnd};
 use crate::apply::report::{EventSubject, Halt, worst_of};
-use crate::apply::roll::{InstanceRoll, RollWave};
+use crate::apply::roll::{InstanceRoll, RollWave, Scrutiny};
 use crate::apply::run::StepSite;
 use crate::inventory::{Hold, MaintenanceStage, ProcessObservation};
 use crate::model::InstanceId;
@@ -49,7 +49,11 @@ impl<'t> MaintenanceTurn<'t> {
         let mut came_back = present.start_instances().await;
         // A service is not healthy without the instances of a host that is away.
         if came_back.is_ok() && away.is_empty() {
-            came_back = self.await_health(is_canary && ends.iter().all(|end| matches!(end, WorkEnd::Done))).await;
+            came_back = self.await_health().await;
+            // After a failure the run halts, which would end these waits. The host must still get its record.
+            if came_back.is_ok() && ends.iter().all(|end| matches!(end, WorkEnd::Done)) {
+                came_back = self.await_proof(is_canary).await;
+            }
             for (host, end) in ended().filter(|_| came_back.is_ok()) {
                 self.finish(host, end, began).await?;
             }
@@ -101,7 +105,7 @@ impl<'t> MaintenanceTurn<'t> {
                 stopping.await_safe().await?;
             }
             has_stopped_others |= !stopping.rolls.is_empty();
-            self.site.or_halt(stopping.prepare_stops(false).await).await?;
+            self.site.or_halt(stopping.prepare_stops(Scrutiny::Rules).await).await?;
             // An instance that does not run is stopped, too: its supervisor may be about to start it.
             for tier in self.by_tier(&of_service.only(|roll| !roll.stays_stopped())).iter().rev() {
                 tier.do_actions(|action| action.holds_stopped() || action.is_stop()).await?;
@@ -128,12 +132,15 @@ impl<'t> MaintenanceTurn<'t> {
         wave.do_actions(|action| *action == Action::AfterReady).await
     }
 
+    async fn await_health(&self) -> Result<(), Halt> {
+        self.wave().do_actions(|action| matches!(action, Action::AwaitHealthy { .. })).await?;
+        join_all(self.silenced(true).iter().map(|subject| self.maintenance.executor.silences.end(subject, true))).await;
+        Ok(())
+    }
+
     /// A canary soaks, and waits once for the heartbeats of all hosts. Later turns wait for those that their instances carry.
-    async fn await_health(&self, is_canary: bool) -> Result<(), Halt> {
-        let (wave, silences) = (self.wave(), &self.maintenance.executor.silences);
-        let is_soak = |action: &Action| matches!(action, Action::Soak { .. });
-        wave.do_actions(|action| matches!(action, Action::AwaitHealthy { .. })).await?;
-        join_all(self.silenced(true).iter().map(|subject| silences.end(subject, true))).await;
+    async fn await_proof(&self, is_canary: bool) -> Result<(), Halt> {
+        let (wave, is_soak) = (self.wave(), |action: &Action| matches!(action, Action::Soak { .. }));
         let soaking = wave.only(|roll| is_canary && roll.roll.has(is_soak));
         soaking.do_actions(is_soak).await?;
         // A soak that is interrupted does not count: the next run watches the canary again.

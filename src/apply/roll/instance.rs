@@ -2,7 +2,6 @@
 //! was left.
 
 use super::Executor;
-use super::commits::commits;
 use super::wave_members::{MemberState, WaveMembers};
 use crate::apply::report::{Cause, EventSubject, Halt, NOTHING_ELSE, StepError};
 use crate::apply::run::{Mutation, Run, StepSite, locked};
@@ -131,7 +130,7 @@ impl InstanceRoll<'_> {
             Action::Release => self.write_hold(None).await,
             Action::AwaitOthers { within } => self.await_others(*within).await,
             Action::CheckSafe => self.check_safe().await,
-            Action::BeforeStop if self.roll.removes() => run.resign(self.step, &instance).await,
+            Action::BeforeStop if self.roll.removes() => self.executor.undo_log.resign(self.step, &instance).await,
             Action::BeforeStop => self.hooks(HookTime::BeforeStop).await,
             Action::Stop { within } => self.stop(&Op::Stop { host, instance, within: *within }).await,
             Action::StopUnsupervised { pid, started, within } => {
@@ -303,5 +302,15 @@ impl InstanceRoll<'_> {
     /// Whether the roll ends at a previous generation on purpose (`esapply rollback`).
     pub(super) fn goes_back(&self) -> bool {
         self.roll.has(|action| matches!(action, Action::Hold { what: HoldKind::RolledBack, .. }))
+    }
+}
+
+/// Whether the roll has to go on to its end once this action has begun, also when the run ends.
+const fn commits(action: &Action) -> bool {
+    match action {
+        // These prepare a stop or follow it, and their settings can be put back.
+        Action::Drain { .. } | Action::BeforeStop | Action::AfterReady | Action::PutBack => false,
+        Action::Hold { .. } | Action::Release => true,
+        other => other.disturbs(),
     }
 }

@@ -2,7 +2,6 @@
 
 mod broken;
 mod certificates;
-mod commits;
 mod gates;
 mod holds;
 mod instance;
@@ -16,7 +15,7 @@ mod wave_members;
 
 pub(crate) use instance::InstanceRoll;
 pub(crate) use next_instance::PickStep;
-pub(crate) use wave::RollWave;
+pub(crate) use wave::{RollWave, Scrutiny};
 
 use super::flow::FlowWatch;
 use super::health::ServiceHealth;

@@ -1,7 +1,7 @@
 //! Chooses the next wave of a rollout by the safety rules. From its stop on each instance has its own roll, and its own way back.
 
 use super::wave_members::{MemberState, WaveMembers};
-use super::{Executor, InstanceRoll, RollWave};
+use super::{Executor, InstanceRoll, RollWave, Scrutiny};
 use crate::apply::judge::{BrokenLimit, PartLimits};
 use crate::apply::report::{Cause, EventKind, Halt, StepError};
 use crate::history::JournalRecord;
@@ -44,7 +44,7 @@ impl Executor<'_> {
                 site.or_halt(member.tell_split(next, instances.len(), broken).await).await?;
             }
             // Nothing but the records of the stops comes after this.
-            let Err(trouble) = wave.prepare_stops(true).await else {
+            let Err(trouble) = wave.prepare_stops(Scrutiny::Full).await else {
                 self.run.state().disturbed.extend(instances.iter().cloned());
                 self.run.state().stopping.extend(instances.iter().cloned());
                 let (step, service, zone) = (next.step.id.clone(), first.roll.service.clone(), next.zone.cloned());

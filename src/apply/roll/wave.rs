@@ -18,6 +18,13 @@ use std::time::Duration;
 /// recovering.
 const AFTER_HOOKS: Duration = Duration::from_mins(1);
 
+/// How much is asked of a service: everything, or all but its health, which was just seen.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Scrutiny {
+    Full,
+    Rules,
+}
+
 /// The rolls of a wave.
 pub(crate) struct RollWave<'w> {
     /// Where the wave waits and fails as a whole.
@@ -46,10 +53,10 @@ impl<'w> RollWave<'w> {
     }
 
     /// Judges once. The error names the first service that objects.
-    pub(crate) async fn may_stop(&self, asks_health: bool) -> Result<(), Verdict> {
+    pub(crate) async fn may_stop(&self, scrutiny: Scrutiny) -> Result<(), Verdict> {
         let judge = async |of_service: Self| {
             let Some(first) = of_service.rolls.first() else { return Ok(()) };
-            let members = of_service.healthy_members().filter(|_| asks_health);
+            let members = of_service.healthy_members().filter(|_| scrutiny == Scrutiny::Full);
             let judged = first.judge(members.as_deref()).judge(&of_service.instances()).await.map_err(Verdict::from);
             judged.map_err(|verdict| Verdict { says: format!("{}: {}", first.roll.service, verdict.says), ..verdict })
         };
@@ -95,18 +102,18 @@ impl<'w> RollWave<'w> {
 
     /// Waits until the whole wave may stop.
     pub(crate) async fn await_safe(&self) -> Result<(), Halt> {
-        let is_safe = self.wait_until_safe(None, async || self.may_stop(true).await);
+        let is_safe = self.wait_until_safe(None, async || self.may_stop(Scrutiny::Full).await);
         if self.rolls.is_empty() { Ok(()) } else { self.site.act(ActionKind::CheckSafe, is_safe).await }
     }
 
     /// Runs the hooks of the one service of the wave. They may take a while, so the judgement after them is the one that counts.
-    pub(crate) async fn prepare_stops(&self, asks_health: bool) -> Result<(), StepError> {
+    pub(crate) async fn prepare_stops(&self, scrutiny: Scrutiny) -> Result<(), StepError> {
         if let Some(first) = self.rolls.first().filter(|first| first.roll.actions.contains(&Action::BeforeStop)) {
             let instances: Vec<_> = self.rolls.iter().map(|roll| Arc::clone(&roll.instance)).collect();
             let hooks = first.executor.undo_log.run_hooks(&first.step.id, &instances, HookTime::BeforeStop);
             first.site().recorded(ActionKind::BeforeStop, hooks).await?;
         }
-        self.wait_until_safe(Some(AFTER_HOOKS), async || self.may_stop(asks_health).await).await
+        self.wait_until_safe(Some(AFTER_HOOKS), async || self.may_stop(scrutiny).await).await
     }
 
     /// Does a part of each roll, all rolls at the same time.

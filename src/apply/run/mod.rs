@@ -35,7 +35,7 @@ use crate::plan::{MaintenancePlan, Plan, Step, rounds};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
-use std::time::Duration;
+use std::time::{Duration, UNIX_EPOCH};
 use tokio::sync::{OnceCell, mpsc};
 use tokio::time::Instant;
 
@@ -308,6 +308,10 @@ impl<'a> Run<'a> {
 /// The value of a mutex, which is never held across an await.
 pub(crate) fn locked<T>(value: &Mutex<T>) -> MutexGuard<'_, T> {
     value.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+pub(crate) fn seconds_since_1970() -> u64 {
+    UNIX_EPOCH.elapsed().map_or(0, |since| since.as_secs())
 }
 
 fn undeclared(name: impl Display) -> StepError {

@@ -1,6 +1,6 @@
-//! Tells a service that a removed instance gives up its vote, and that it has stopped, so that the service can forget it.
+//! Tells a service that a removed instance has stopped, so that the service can forget it.
 
-use crate::apply::report::{Cause, EventSubject, StepError};
+use crate::apply::report::{EventSubject, StepError};
 use crate::apply::run::{EVEN_PAUSES, EarlyEnd, Run, Unmet, Wait};
 use crate::desired::Instance;
 use crate::model::DrainSetting;
@@ -11,20 +11,6 @@ use std::time::Duration;
 const WITHIN: Duration = Duration::from_secs(20);
 
 impl Run<'_> {
-    /// Writes the settings of `resign`. The others may have no majority without that, so a failure keeps the instance.
-    pub(crate) async fn resign(&self, step: &Step, instance: &Instance) -> Result<(), StepError> {
-        let (service, Some(drain)) = (&instance.service, &instance.module.drain) else { return Ok(()) };
-        for resign in instance.drain_settings(&drain.resign) {
-            let setting = &resign.setting;
-            let to = instance.drained_value(resign, &self.setting(&step.id, service, setting).read().await?);
-            let to = to.map_err(|error| StepError::new(Cause::Setting, format!("{setting} of {service}: {error}")))?;
-            if let Some(to) = to {
-                self.setting(&step.id, service, setting).write(&to).await?;
-            }
-        }
-        Ok(())
-    }
-
     /// Writes the settings of `after-stop`. The instance is gone either way, so a failure is a warning.
     pub(crate) async fn after_stop(&self, step: &Step, instance: &Instance) -> Result<(), StepError> {
         let Some(drain) = &instance.module.drain else { return Ok(()) };

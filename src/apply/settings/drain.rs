@@ -148,6 +148,14 @@ impl UndoLog<'_> {
         Ok(())
     }
 
+    /// Writes the settings of `resign`. The others may have no majority without that, so a failure keeps the instance.
+    pub(crate) async fn resign(&self, step: &Step, instance: &Arc<Instance>) -> Result<(), StepError> {
+        for resign in instance.module.drain.iter().flat_map(|drain| instance.drain_settings(&drain.resign)) {
+            self.set_moved(step, resign, instance).await?;
+        }
+        Ok(())
+    }
+
     /// Puts back the settings that a drain has changed.
     pub(crate) async fn undrain(&self, step: &Step, instance: &Arc<Instance>) -> Result<(), StepError> {
         let drain = instance.module.drain.iter().flat_map(|drain| &drain.sets);

@@ -10,7 +10,7 @@ pub(crate) use access::SettingAccess;
 
 use super::report::StepError;
 use super::run::{Mutation, Run, locked};
-use crate::desired::Instance;
+use crate::desired::{DesiredHost, Instance};
 use crate::host::Op;
 use crate::inventory::UndoRecord;
 use crate::model::{HostName, InstanceId, Name, ServiceName};
@@ -67,7 +67,7 @@ impl<'a> UndoLog<'a> {
 
     /// Writes a record on the host of its instance.
     pub(crate) async fn save(&self, name: String, record: UndoRecord) -> Result<(), StepError> {
-        let host = self.run.desired_host(&record.instance.host)?;
+        let host = self.writable(&record.instance.host).await?;
         if !self.run.mutated(Mutation::UndoForgotten) {
             self.run.operate(&Op::WriteUndo { host, name: name.clone(), record: record.clone() }).await?;
         }
@@ -88,9 +88,18 @@ impl<'a> UndoLog<'a> {
 
     /// Removes a record, and leaves its setting as it is.
     pub(crate) async fn discard(&self, undo: &Undo) -> Result<(), StepError> {
-        self.run.operate(&Op::RemoveUndo { host: self.run.desired_host(&undo.host)?, name: undo.name.clone() }).await?;
+        self.run.operate(&Op::RemoveUndo { host: self.writable(&undo.host).await?, name: undo.name.clone() }).await?;
         locked(&self.open).remove(&(undo.name.clone(), undo.host.clone()));
         Ok(())
+    }
+
+    /// Records are a part of a host's fingerprint, so the host is compared with the plan before they change.
+    async fn writable(&self, host: &HostName) -> Result<Arc<DesiredHost>, StepError> {
+        if self.run.plan.fingerprints.contains_key(host) {
+            self.run.look(host).await?;
+        }
+        self.run.locks_held().await?;
+        self.run.desired_host(host)
     }
 
     /// Changes a setting once for these instances. It stays changed until the last of them restores it.

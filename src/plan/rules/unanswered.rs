@@ -3,7 +3,7 @@
 use super::Safety;
 use super::budget::{Budget, Voters};
 use crate::desired::{DesiredService, Instance};
-use crate::diff::{Change, unread_settings};
+use crate::diff::{Change, unread_overrides, unread_settings};
 use crate::inventory::{Doubt, ServiceObservation, Truth, Verdict};
 use crate::model::{InstanceId, Name};
 use crate::plan::known::facts::{ChangeLevel, Facts, InstanceState};
@@ -16,27 +16,25 @@ const NAMED: usize = 5;
 
 pub(in crate::plan) fn judge(known: &Known<'_>, safety: &mut Safety) {
     let services = known.input.platform.services.values();
-    let can_wait = can_be_put_off(known);
-    for service in services.filter_map(|declared| AskedService::of(known, declared)) {
+    let services: Vec<_> = services.filter_map(|declared| AskedService::of(known, declared)).collect();
+    let repairs = services.iter().any(AskedService::is_repaired);
+    let changed = || known.selected().filter(|facts| facts.level > ChangeLevel::Wait);
+    let changes = changed().next().is_some() || services.iter().any(AskedService::changes_as_a_whole);
+    // Other plans wait for a silent instance that they leave as it is.
+    let can_be_put_off = known.input.options.request.is_none() && changes && !repairs;
+    let only_repairs = repairs && !changed().any(Facts::is_up);
+    for service in &services {
+        let silence = service.silent_instances().or_else(|| service.silent_removal());
+        let silence = silence.or_else(|| service.silent_unchanged().filter(|_| can_be_put_off));
         // A silent instance explains the unread settings, too.
-        let cause = service.silent_instances().or_else(|| service.silent_removal());
-        let cause = cause.or_else(|| service.silent_unchanged().filter(|_| can_wait));
-        if let Some(MissingAnswer { message, help }) = cause {
+        let is_explained = silence.is_some() && !known.input.options.waives(Refusal::UNASKED);
+        if let Some(MissingAnswer { message, help }) = silence {
             safety.refuse(Refusal::UNASKED, message, &help);
-        } else if let Some(MissingAnswer { message, help }) = service.unread() {
+        }
+        if let Some(MissingAnswer { message, help }) = service.unread().filter(|_| !is_explained && !only_repairs) {
             safety.refuse(Refusal::SETTING_UNREAD, message, &help);
         }
     }
-}
-
-/// Whether the plan changes a service and repairs none. Only such a plan is refused for a silent instance that it leaves
-/// as it is; the others wait for the instance.
-fn can_be_put_off(known: &Known<'_>) -> bool {
-    let services = known.input.platform.services.values();
-    let asked: Vec<_> = services.filter_map(|declared| AskedService::of(known, declared)).collect();
-    let changes = known.selected().any(|facts| facts.level > ChangeLevel::Wait)
-        || asked.iter().any(AskedService::changes_as_a_whole);
-    known.input.options.request.is_none() && changes && !asked.iter().any(AskedService::is_repaired)
 }
 
 struct MissingAnswer {
@@ -87,10 +85,12 @@ impl<'p, 'a> AskedService<'p, 'a> {
     fn silent_unchanged(&self) -> Option<MissingAnswer> {
         let is_awaited = |facts: &&Facts<'_>| facts.level == ChangeLevel::Wait && self.why_silent(facts.id()).is_some();
         let silent: Vec<&Facts<'_>> = self.selected().filter(is_awaited).collect();
-        let first = silent.first()?.id();
+        let restart = match silent[..] {
+            [only] => format!("if it hangs, run `esapply restart {}` first; ", only.id()),
+            _ => String::new(),
+        };
         let help = format!(
-            "try again, or select other services with --only; if {first} hangs, run `esapply restart {first}` first; \
-             with a waiver the run waits for an answer"
+            "try again, or select other services with --only; {restart}with a waiver all silent instances count as down"
         );
         Some(MissingAnswer { message: self.unknown_state(&silent)?, help })
     }
@@ -176,6 +176,11 @@ impl<'p, 'a> AskedService<'p, 'a> {
             return None;
         }
         let mut unread = unread_settings(input.platform, self.declared, input.inventory, &selected);
+        // The new files may be what makes the overrides readable. If they stay unread, the next plan is refused.
+        let is_slow = self.observed.ready.values().chain(&self.observed.healthy).any(Verdict::is_unknown);
+        if is_slow || !self.selected().any(|facts| facts.switch) {
+            unread.extend(unread_overrides(self.declared, input.inventory, &selected));
+        }
         unread.retain(|setting, _| !self.may_answer_after_run() && !self.keeper_may_answer_after_run(setting));
         let why = unread.values().next()?;
         let names: Vec<&str> = unread.keys().map(|setting| setting.as_str()).collect();
@@ -192,7 +197,10 @@ impl<'p, 'a> AskedService<'p, 'a> {
         let healthy = self.observed.healthy.as_ref();
         let (is_healthy, is_unhealthy) = (healthy.is_some_and(Verdict::holds), healthy.is_some_and(Verdict::fails));
         self.selected().filter(|facts| !facts.needs_nothing()).any(|facts| {
-            let is_repaired = matches!(facts.state, InstanceState::Down | InstanceState::NotReady)
+            // A waiver makes a silent instance `NotReady`, but a wait for it repairs nothing.
+            let is_only_awaited = facts.level == ChangeLevel::Wait && self.why_silent(facts.id()).is_some();
+            let is_repaired = (matches!(facts.state, InstanceState::Down | InstanceState::NotReady)
+                && !is_only_awaited)
                 || (facts.is_unanswered() && self.may_go_first(facts))
                 || (!is_healthy && facts.on_trial());
             let is_asked_otherwise = facts.upgrade.is_some()

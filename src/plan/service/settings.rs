@@ -31,7 +31,7 @@ pub(in crate::plan) fn add(
         is_late(change, service) || is_after_rollout(change, service) || is_before_start(known, change, service)
     };
     let early = known.changes.iter().filter(|change| !has_own_turn(change) && !deletes(known, change));
-    let early = early.filter(|change| !is_written_again(known, change));
+    let early = early.filter(|change| !is_later_trial(known, change));
     let mut drafts: Vec<StepDraft> = early.clone().filter_map(|change| service_draft(change, service)).collect();
     drafts.extend(majority::early(&known.input, service, up));
     drafts.extend(known.changes.iter().filter_map(|change| keeping_draft(known, change, service)));
@@ -42,11 +42,15 @@ pub(in crate::plan) fn add(
     has_steps
 }
 
-/// Whether it is the trial of a setting that is not as declared. The step that writes the setting ends its trial, so a
-/// correction does not wait for a verdict on the value that it replaces.
-fn is_written_again(known: &Known<'_>, change: &Change) -> bool {
-    let Change::UndoLeft { host, record, .. } = change else { return false };
+/// Whether it is a trial that gets no step of its own. A command such as `restart` is not about settings, and heartbeats say
+/// nothing about an instance that is down. If the setting is not as declared, the step that writes it ends the trial.
+fn is_later_trial(known: &Known<'_>, change: &Change) -> bool {
+    let Change::UndoLeft { host, record, on_trial: true, .. } = change else { return false };
     let Some(record) = known.input.host(host).and_then(|seen| seen.undo.get(record)) else { return false };
+    let owner = record.owner().and_then(|id| known.instances.get(id));
+    if known.input.options.request.is_some() || owner.is_some_and(|owner| !owner.is_up() || !known.selects(owner)) {
+        return true;
+    }
     known.changes.iter().any(|other| match other {
         Change::Setting { service, instance, setting, .. } => record.is_trial_of(service, instance.as_ref(), setting),
         _ => false,
@@ -152,7 +156,11 @@ pub(in crate::plan) fn service_draft(change: &Change, service: &DesiredService) 
     match change {
         Change::UndoLeft { service: name, host, record, setting, on_trial, .. } if *name == service.name => {
             let (host, record) = (host.clone(), record.clone());
-            let id = format!("{} {record} on {host}", if *on_trial { "judge" } else { "undo" });
+            let id = if *on_trial {
+                format!("end the trial of {setting} of {name}")
+            } else {
+                format!("undo {record} on {host}")
+            };
             let kind =
                 StepKind::Undo { host, record, service: name.clone(), setting: setting.clone(), on_trial: *on_trial };
             Some(StepDraft::new(id, kind, vec![Reason::Leftover]))

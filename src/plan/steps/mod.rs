@@ -16,7 +16,7 @@ use super::rules::Safety;
 use super::sequence::{Sequence, StepDraft};
 use super::service::removal;
 use super::{Note, PlanInput, Reason, Step, StepKind};
-use crate::diff::{Change, Round, has_rollback_hold};
+use crate::diff::{Change, Round, is_change_held_back};
 use crate::model::{HostName, InstanceId, ServiceName};
 use round::RoundSteps;
 use std::collections::BTreeSet;
@@ -42,7 +42,7 @@ impl AllRounds {
         self.written.extend(staged.written);
         self.written.extend(summary::switched(drafts));
         self.moved.extend(summary::moved(drafts));
-        self.keeps_description |= has_rollback_hold(known.input.platform, &known.changes);
+        self.keeps_description |= is_change_held_back(known.input.platform, &known.changes);
         self.staging.append(staged.sequence);
         self.disturbing.append(steps.sequence);
         steps.completed

@@ -99,6 +99,20 @@ fn a_rejection_by_an_instance_that_is_not_selected_excuses_no_unread_setting() {
     assert_eq!(names(&checked(&example_roles(), &inventory, &only("store-hot@node2")).0), [Refusal::SETTING_UNREAD]);
 }
 
+#[test]
+fn an_unread_setting_blocks_no_repair_of_another_service_and_needs_its_own_waiver() {
+    let mut inventory = converged(&platform_of(&example_roles()));
+    answers(&mut inventory, "store").settings.insert(name("moves"), Err("late".to_owned()));
+    let mut with_dead = inventory.clone();
+    kill(&mut with_dead, "coord@node1");
+    assert!(checked(&example_roles(), &with_dead, &free()).0.applyable());
+
+    answers(&mut inventory, "store").ready.insert(id("store-hot@node1"), Verdict::unanswered("late"));
+    let waivers = [(name(Refusal::UNASKED), "it is slow".to_owned())].into();
+    let (plan, ..) = checked(&example_roles(), &inventory, &PlanOptions { waivers, ..free() });
+    assert_eq!(names(&plan), [Refusal::SETTING_UNREAD]);
+}
+
 fn maintenance_of(hosts: &[&str], inventory: &Inventory) -> Plan {
     let targets = hosts.iter().map(ToString::to_string).collect();
     let request = MaintenanceRequest {

@@ -1,9 +1,9 @@
 //! A run is lost while a setting is on trial. The next one judges the setting.
 
-use crate::heartbeats::flow::{applied, blocked, edited, flowing, id, name, queue};
+use crate::heartbeats::flow::{applied, blocked, blocked_by, edited, flowing, host, id, name, queue};
 use crate::platform::drive::{left_to_do, paused};
 use es_cluster::desired::Platform;
-use es_cluster::sim::{Crash, FaultTime, Faults, FlowCause, FlowPart, SimCluster};
+use es_cluster::sim::{Crash, FaultTime, Faults, FlowCause, FlowPart, ReadTarget, SimCluster};
 use std::time::Duration;
 use tokio::time::sleep;
 
@@ -42,8 +42,9 @@ fn killed_at_every_operation_a_setting_that_stops_the_lines_is_put_back() {
             let first = applied(&cluster, &platform).await;
             cluster.set_faults(small_stops_lines());
             let next = applied(&cluster, &platform).await;
-            assert!(next.failure().then.contains("was put back"), "operation {at}: {:?}", next.failure());
+            assert_eq!(next.exit_code(), 4, "operation {at}");
             assert_eq!(cluster.setting(&queue(), &name("limit")), "large", "operation {at}");
+            applied(&cluster, &with_limit("large")).await.assert_done();
             assert!(cluster.hosts().iter().all(|host| cluster.machine(host).expect("a host").undo.is_empty()));
             first.outcome.is_none()
         })
@@ -55,7 +56,7 @@ fn killed_at_every_operation_a_setting_that_stops_the_lines_is_put_back() {
 fn a_harmless_setting_stays() {
     paused(async {
         let (cluster, platform) = (lost_after_write("huge").await, with_limit("huge"));
-        assert!(left_to_do(&cluster, &platform).await.concat().contains("judge queue.limit"));
+        assert!(left_to_do(&cluster, &platform).await.concat().contains("end the trial of limit"));
         applied(&cluster, &platform).await.assert_done();
         assert_eq!(cluster.setting(&queue(), &name("limit")), "huge");
         assert_eq!(left_to_do(&cluster, &platform).await, [""; 0]);
@@ -84,5 +85,42 @@ fn a_setting_is_not_blamed_for_instances_that_are_down() {
         applied(&cluster, &platform).await.assert_done();
         assert_eq!(cluster.setting(&queue(), &name("limit")), "huge");
         assert_eq!(left_to_do(&cluster, &platform).await, [""; 0]);
+    });
+}
+
+#[test]
+fn a_trial_that_is_not_judged_fails_the_run_while_heartbeats_are_missing() {
+    let with_dead_instance = |cluster: &SimCluster| cluster.kill(&id("forwarder", "node2"));
+    let without_answers = |cluster: &SimCluster| cluster.leave_unanswered([ReadTarget::Arrived]);
+    let long_ago = |cluster: &SimCluster| {
+        cluster.by_hand(&host("node1"), |machine| {
+            machine.undo.values_mut().filter_map(|record| record.trial.as_mut()).for_each(|trial| trial.since = 0);
+        });
+    };
+    for circumstance in [with_dead_instance, without_answers, long_ago] {
+        paused(async {
+            let cluster = lost_after_write("small").await;
+            circumstance(&cluster);
+            let run = applied(&cluster, &with_limit("small")).await;
+            assert!(run.exit_code() == 4 && run.warned().contains("stays on trial"), "{:?}", run.end());
+            assert_eq!(cluster.setting(&queue(), &name("limit")), "small");
+            assert!(cluster.ready().contains(&id("forwarder", "node2")));
+        });
+    }
+}
+
+#[test]
+fn a_failed_value_is_not_written_again_until_heartbeats_arrive() {
+    paused(async {
+        let cluster = lost_after_write("small").await;
+        cluster.set_faults(blocked_by(&edited(&[]), "store", FlowPart::All));
+        assert!(applied(&cluster, &with_limit("small")).await.failure().then.contains("was put back"));
+
+        let with_cure = edited(&[("/* queue */", r#"limit "small";"#), ("/* store */", r#"word "b";"#)]);
+        let cure = applied(&cluster, &with_cure).await;
+        assert!(cure.failure().why.contains("was not written") && cure.disturbed().contains(&id("store", "node1")));
+        assert_eq!(cluster.setting(&queue(), &name("limit")), "large");
+        applied(&cluster, &with_cure).await.assert_done();
+        assert_eq!(left_to_do(&cluster, &with_cure).await, [""; 0]);
     });
 }

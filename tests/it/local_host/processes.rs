@@ -324,3 +324,19 @@ async fn three_restarts_by_the_supervisor_are_a_crash_loop_until_the_next_start(
     lab.start(&one).await.expect("started");
     assert!(lab.observe(&[&one]).await.facts.crash_loops.is_empty());
 }
+
+#[tokio::test]
+async fn a_process_that_ends_at_once_is_a_crash_loop() {
+    let lab = Lab::new("ends-at-once");
+    let broken = lab.path("broken");
+    let one = lab.instance("one", &format!("[ ! -e '{}' ] || exit 1\nexec sleep 600", broken.display()), Vec::new());
+    bring_up(&lab, &one).await;
+    let pid = running(&lab, &one).await.pid.to_string();
+    std::fs::write(broken, "").expect("written");
+    assert!(std::process::Command::new("kill").args(["-9", &pid]).status().expect("kill").success());
+    until("a dead process that counts as a crash loop", async || {
+        let seen = lab.observe(&[&one]).await;
+        matches!(seen.instances["one"].process, ProcessObservation::Dead { .. }) && !seen.facts.crash_loops.is_empty()
+    })
+    .await;
+}

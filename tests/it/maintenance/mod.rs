@@ -3,6 +3,7 @@
 
 pub(crate) mod fleet;
 
+use crate::heartbeats::flow;
 use crate::held::{ask, held};
 use crate::platform::declare::{declare, host, service_name, setting};
 use crate::platform::drive::{self, How, left_to_do, paused, state, with_faults};
@@ -12,7 +13,7 @@ use crate::silences;
 use es_cluster::apply::{Cancel, RunEnd};
 use es_cluster::inventory::{HoldKind, HostObservation, Observation};
 use es_cluster::model::{Batch, HostName, Name, TransportKind, ZoneName};
-use es_cluster::plan::{PlanOptions, Request};
+use es_cluster::plan::{PlanOptions, Request, Target};
 use es_cluster::sim::{Crash, Effect, FaultTime, Faults, Traced};
 use fleet::{Fleet, Maintained, all_hosts_once, as_fleet, patch};
 use std::collections::BTreeSet;
@@ -106,6 +107,18 @@ fn a_failed_command_brings_the_instances_back_and_is_tried_again() {
         assert!(report.next.starts_with("esapply maintain all --reboot -- upgrade"));
         assert_eq!(left_to_do(&fleet.cluster, &fleet.platform).await, [""; 0]);
         assert!(all_hosts_once(&[&fleet.finish().await], Maintained::commands));
+    });
+}
+
+#[test]
+fn a_failed_command_is_tried_again_on_a_host_that_sends_heartbeats() {
+    paused(async {
+        let options = PlanOptions { only: vec![Target::Host(flow::host("app1"))], ..PlanOptions::default() };
+        let (cluster, platform) = (flow::flowing().await, as_fleet(flow::edited(&[])));
+        let fleet = Fleet { cluster, platform, request: patch("upgrade"), options };
+        let failed = fleet.run(Faults { failing_command: [flow::host("app1")].into(), ..Faults::default() }).await;
+        assert!(failed.failure().then.contains("run again"), "{:?}", failed.failure());
+        assert_eq!(fleet.finish().await.commands(), [flow::host("app1")]);
     });
 }
 

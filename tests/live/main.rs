@@ -71,6 +71,7 @@ mod overrides;
 mod own_certificates;
 mod packages;
 mod page;
+mod pauses;
 mod pipeline;
 mod platform;
 mod read_back;

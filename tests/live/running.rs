@@ -2,7 +2,7 @@
 
 use crate::lab::{Lab, until};
 use crate::look;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::io::Write as _;
 use std::path::PathBuf;
@@ -37,6 +37,23 @@ impl<T: Send + 'static> Beside<T> {
         self.thread.thread().unpark();
         self.thread.join().expect("it ends")
     }
+}
+
+/// Collects the sets of machines on which a port is closed at the same time, by their own tables of sockets.
+pub fn watch_closed_port(lab: &Lab, hosts: &[&'static str], port: u16) -> Beside<BTreeSet<Vec<&'static str>>> {
+    let tables_of = |host| ["tcp6", "tcp"].map(|name| lab.proc(host).join("1/net").join(name));
+    let tables: Vec<_> = hosts.iter().map(|host| (*host, tables_of(host))).collect();
+    let port = format!(":{port:04X}");
+    Beside::start(Duration::from_millis(500), BTreeSet::new(), move |seen| {
+        // The columns are: number, local address, remote address, state. 0A is LISTEN.
+        let listens = |row: &str| matches!(row.split_whitespace().collect::<Vec<_>>()[..], [_, local, _, "0A", ..] if local.ends_with(&port));
+        let is_open =
+            |files: &[_; 2]| files.iter().flat_map(fs::read_to_string).any(|table| table.lines().any(listens));
+        let closed: Vec<&str> = tables.iter().filter(|(_, files)| !is_open(files)).map(|(host, _)| *host).collect();
+        if !closed.is_empty() {
+            seen.insert(closed);
+        }
+    })
 }
 
 /// Writes numbered lines into a log until it is ended, and returns how many.

@@ -64,6 +64,18 @@ pub fn write_files(lab: &Lab, cas: &[(&str, &Ca)]) {
     put(lab, "trusted.pem", &cas.iter().map(|(_, ca)| ca.pem()).collect::<String>());
 }
 
+/// Asks the first search node as the administrator that `init` has declared.
+pub fn administrator(lab: &Lab) -> impl Fn(&str, &str, Option<&Value>) -> Option<Value> + use<> {
+    fs::copy(lab.controller.join("ca.pem"), lab.controller.join("trusted.pem")).expect("the CA");
+    assert_eq!(SearchClient::new(lab, 1, Some("admin:admin")).status("GET", "/"), 401);
+    let password = fs::read_to_string(lab.controller.join("secrets/opensearch-admin")).expect("a password");
+    let client = SearchClient::new(lab, 1, Some(&format!("admin:{}", password.trim_end())));
+    move |method, path, body| {
+        let (status, answer) = client.send(method, path, body);
+        (200..300).contains(&status).then_some(answer)
+    }
+}
+
 /// A client of one node.
 #[derive(Clone)]
 pub struct SearchClient {

@@ -7,11 +7,9 @@ use crate::flow_support::{
 use crate::ingest_build::provide_ingest_build;
 use crate::lab::{Lab, Ran, alive, until};
 use crate::machines::Machines;
-use crate::running::Beside;
-use crate::secured_search::{PATIENCE, SMALL, SearchClient};
+use crate::running::watch_closed_port;
+use crate::secured_search::{PATIENCE, SMALL, administrator};
 use serde_json::Value;
-use std::collections::BTreeSet;
-use std::fs;
 use std::time::Duration;
 
 const HOSTS: [&str; 4] = ["node1", "node2", "node3", "node4"];
@@ -60,18 +58,6 @@ fn declared() -> Lab {
     lab
 }
 
-/// Asks the search node as the administrator that `init` has declared.
-fn administrator(lab: &Lab) -> impl Fn(&str, &str, Option<&Value>) -> Option<Value> + use<> {
-    fs::copy(lab.controller.join("ca.pem"), lab.controller.join("trusted.pem")).expect("the CA");
-    assert_eq!(SearchClient::new(lab, 1, Some("admin:admin")).status("GET", "/"), 401);
-    let password = fs::read_to_string(lab.controller.join("secrets/opensearch-admin")).expect("a password");
-    let client = SearchClient::new(lab, 1, Some(&format!("admin:{}", password.trim_end())));
-    move |method, path, body| {
-        let (status, answer) = client.send(method, path, body);
-        (200..300).contains(&status).then_some(answer)
-    }
-}
-
 /// The platform, while its applications write numbered lines.
 struct Story<'a> {
     lab: &'a Lab,
@@ -103,27 +89,12 @@ impl Story<'_> {
         Backup { snapshot: snapshot.to_owned(), lines }
     }
 
-    /// Collects which brokers are away at the same time, by the listening sockets in the hosts' own kernels' tables.
-    fn watch_brokers(&self) -> Beside<BTreeSet<Vec<&'static str>>> {
-        let tables = HOSTS.map(|host| (host, ["tcp", "tcp6"].map(|name| self.lab.proc(host).join("1/net").join(name))));
-        // The columns are: number, local address, remote address, state. 2384 is port 9092, and 0A is LISTEN.
-        let is_broker = |row: &str| matches!(row.split_whitespace().collect::<Vec<_>>()[..], [_, local, _, "0A", ..] if local.ends_with(":2384"));
-        Beside::start(Duration::from_millis(200), BTreeSet::new(), move |seen| {
-            let is_away =
-                |files: &[_; 2]| !files.iter().flat_map(fs::read_to_string).any(|table| table.lines().any(is_broker));
-            let away: Vec<&str> = tables.iter().filter(|(_, files)| is_away(files)).map(|(host, _)| *host).collect();
-            if !away.is_empty() {
-                seen.insert(away);
-            }
-        })
-    }
-
     /// Zone c has two of the three copies of a partition, so its brokers must not stop together.
     fn roll_out_by_zone(&self) {
         let create = ["tool", "kafka", "topics", "--create", "--topic", "orders", "--replica-assignment", "3:4:1"];
         esapply(self.lab, &create).expect(0);
         self.lab.edit("heap \"200m\"", "heap \"210m\"");
-        let watcher = self.watch_brokers();
+        let watcher = watch_closed_port(self.lab, &HOSTS, 9092);
         let ran = esapply(self.lab, &["--yes"]);
         assert_eq!(
             Vec::from_iter(watcher.end()),

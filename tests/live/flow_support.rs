@@ -27,6 +27,24 @@ pub fn provide_collector(lab: &Lab) {
     assert!(built.expect("fixtures/collector/build").success());
 }
 
+const ONE_HOST: &str = r#"
+cluster "{cluster}" { user "es_cluster"; supervisor "supervisord"; }
+versions { VERSIONS }
+rollout { canary 1 soak="1s"; }
+hosts { app1 address="{network}.1" transport="local"; }
+roles {
+    opensearch on="app1" { heap "400m"; config { cluster.routing.allocation.disk.threshold_enabled #false; }; }
+    shipper on="app1" { logs "app" files="/var/tmp/es_cluster/{cluster}/apps/app1/app.log"; }
+}
+"#;
+
+/// Declares the smallest flow: on the host `app1`, a shipper sends the lines of a [`LineWriter`] to a search node.
+pub fn one_host_flow(name: &str) -> Lab {
+    let lab = Lab::new(name, &ONE_HOST.replace("VERSIONS", VERSIONS));
+    provide_collector(&lab);
+    lab
+}
+
 /// The process of the Collector. The recorded one is its parent, which limits the time of a stop.
 pub fn collector_pid(lab: &Lab, role: &str, host: &str) -> u32 {
     let parent = lab.pid(role, host);

@@ -80,6 +80,8 @@ mod read_back;
 mod recover;
 mod reference;
 mod reindex;
+mod released_plans;
+mod releases;
 mod renewal;
 mod restarts;
 mod retention;

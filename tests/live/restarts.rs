@@ -1,11 +1,11 @@
 //! An update of es_cluster restarts no service, neither for another launcher nor for templates with other comments, order
 //! and quotes.
 
-use crate::lab::{Lab, Ran, record};
+use crate::lab::{Lab, record};
+use crate::releases::{released, run_released};
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
-use std::time::Instant;
+use std::process::Command;
 
 const TWO: &str = r#"
 cluster "{cluster}" { user "es_cluster"; supervisor "supervisord"; }
@@ -158,43 +158,10 @@ fn an_update_restarts_nothing() {
     nothing_restarts(&lab);
 }
 
-/// The programs of the release, built from the history of this repository, and its modules.
-fn released() -> PathBuf {
-    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("released-{RELEASED}"));
-    let programs = folder.join("target/debug");
-    if !programs.join("esapply").exists() {
-        fs::create_dir_all(&folder).expect("a folder");
-        let script = format!("git archive {RELEASED} | tar -x -C \"$0\" && cd \"$0\" && cargo build --bins");
-        let mut build = Command::new("sh");
-        build
-            .args(["-euc", &script])
-            .arg(&folder)
-            .current_dir(env!("CARGO_MANIFEST_DIR"))
-            .env_remove("CARGO_TARGET_DIR");
-        assert!(build.status().expect("sh").success(), "the release can't be built");
-    }
-    folder
-}
-
-/// Runs a program of the release in the controller's folder.
-fn run_released(lab: &Lab, release: &Path, program: &str, args: &[&str]) -> Ran {
-    let begin = Instant::now();
-    let mut command = Command::new(release.join("target/debug").join(program));
-    command.args(args).current_dir(&lab.controller).env("NO_COLOR", "1").stdin(Stdio::null());
-    let output = command.env("XDG_CACHE_HOME", &lab.cache_home).output().expect("it runs");
-    let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
-    Ran {
-        code: output.status.code().unwrap_or(-1),
-        stdout: text(&output.stdout),
-        stderr: text(&output.stderr),
-        took: begin.elapsed(),
-    }
-}
-
 #[test]
 #[ignore = "builds the programs of the release, and starts twelve services"]
 fn an_update_restarts_nothing_that_keeps_the_modules_of_the_release() {
-    let release = released();
+    let release = released(RELEASED);
     let lab = Lab::new("updated", SIX).with_usual_modules();
     crate::alerts::rule(&lab, "boom", "boom");
     let modules = lab.controller.join("modules");

@@ -332,7 +332,7 @@ async fn a_process_that_ends_at_once_is_a_crash_loop() {
     let one = lab.instance("one", &format!("[ ! -e '{}' ] || exit 1\nexec sleep 600", broken.display()), Vec::new());
     bring_up(&lab, &one).await;
     let pid = running(&lab, &one).await.pid.to_string();
-    std::fs::write(broken, "").expect("written");
+    fs::write(broken, "").expect("written");
     assert!(std::process::Command::new("kill").args(["-9", &pid]).status().expect("kill").success());
     until("a dead process that counts as a crash loop", async || {
         let seen = lab.observe(&[&one]).await;

@@ -36,10 +36,9 @@ fn a_shipper_with_damaged_positions_does_not_serve_until_they_are_moved_away() {
     positions.expect("positions").write_all_at(&vec![0; 6 * PAGE], 2 * PAGE as u64).expect("lost pages");
     let failure = start().expect(4).text();
     assert!(failure.contains("Page expected to be"), "it quotes the panic: {failure}");
-    // The supervisor gives up on a process that ends at once, and otherwise restarts it for ever.
     until("a status that names the crashes", PATIENCE, || {
         let status = lab.esplan(&["status"]);
-        status.code == 4 && ["its process keeps ending", "died"].iter().any(|says| status.stdout.contains(says))
+        status.code == 4 && status.stdout.contains("its process keeps ending")
     });
     lab.esplan(&["--detailed-exitcode"]).expect(2);
 

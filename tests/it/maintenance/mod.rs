@@ -115,7 +115,8 @@ fn a_failed_command_is_tried_again_on_a_host_that_sends_heartbeats() {
     paused(async {
         let options = PlanOptions { only: vec![Target::Host(flow::host("app1"))], ..PlanOptions::default() };
         let (cluster, platform) = (flow::flowing().await, as_fleet(flow::edited(&[])));
-        let fleet = Fleet { cluster, platform, request: patch("upgrade"), options };
+        let mut fleet = Fleet { cluster, platform, request: patch("upgrade"), options };
+        fleet.request.work.as_mut().expect("work").reboot = false;
         let failed = fleet.run(Faults { failing_command: [flow::host("app1")].into(), ..Faults::default() }).await;
         assert!(failed.failure().then.contains("run again"), "{:?}", failed.failure());
         assert_eq!(fleet.finish().await.commands(), [flow::host("app1")]);

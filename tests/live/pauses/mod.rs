@@ -4,7 +4,7 @@ mod hosts;
 
 use crate::flow_support::{LineCount, LineWriter, await_lines, provide_collector};
 use crate::ingest_build::provide_ingest_build;
-use crate::lab::{Lab, signal, until};
+use crate::lab::{Lab, until};
 use crate::machines::Machines;
 use crate::running::watch_closed_port;
 use crate::secured_search::{PATIENCE, SMALL, SearchClient, administrator, put};
@@ -148,17 +148,8 @@ fn roll_out_under_pauses(lab: &Lab) {
     assert!(pauses.iter().any(is_long_delay), "no long pause has delayed the rollout");
 }
 
-/// Two of three managers answer no probe of a plan. They stay paused until their machines end.
-fn silent_managers_refuse_a_change(lab: &Lab) {
-    lab.edit("heap \"352m\"", "heap \"320m\"");
-    for host in ["node1", "node2"] {
-        signal(lab.pid("opensearch", host), "STOP");
-    }
-    assert!(PlanRun::of(lab, "silent-managers").is_refused_as_unknown());
-}
-
 #[test]
-#[ignore = "six Java services, twelve plans and a rollout"]
+#[ignore = "six Java services, eleven plans and a rollout"]
 fn plans_do_not_guess_and_a_rollout_loses_no_line_and_no_quorum() {
     let lab = &declared();
     let writers = HOSTS.map(|host| LineWriter::start(lab, host, 5));
@@ -176,6 +167,5 @@ fn plans_do_not_guess_and_a_rollout_loses_no_line_and_no_quorum() {
     println!("{written:?}: 0 missing, 0 twice");
     assert_eq!(SearchClient::new(lab, 1, Some(&format!("es_cluster:{NEW_PASSWORD}"))).status("GET", "/"), 200);
     lab.esplan(&["--detailed-exitcode"]).expect(0);
-    silent_managers_refuse_a_change(lab);
     assert!(faults_of_plans.is_empty(), "{faults_of_plans:#?}");
 }

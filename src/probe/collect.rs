@@ -77,7 +77,37 @@ struct ServiceLook<'a> {
 }
 
 impl ServiceLook<'_> {
+    /// An instance that wakes from a pause fails `ready` for some seconds, and a plan would restart it as broken, before the
+    /// canary. So its failure counts only if it lasts. Otherwise all answers of that moment are outdated, and are asked for again.
     async fn observe(&self, members: Vec<InstanceId>) -> ServiceObservation {
+        let first = self.look(members.clone()).await;
+        let suspects = first.ready.iter().filter(|(id, verdict)| self.would_restart_as_broken(id, verdict));
+        let watched =
+            suspects.map(async |(id, _)| (id, self.questioning.keeps_failing(&self.serves_question(id)).await));
+        let lasts: BTreeMap<&InstanceId, bool> = join_all(watched).await.into_iter().collect();
+        if lasts.values().all(|lasts| *lasts) {
+            return first;
+        }
+        let mut second = ServiceLook { questioning: &self.questioning.anew(), ..*self }.look(members).await;
+        for (id, verdict) in &mut second.ready {
+            if self.would_restart_as_broken(id, verdict) && lasts.get(id) != Some(&true) {
+                *verdict = Verdict::unanswered(format!("its answers keep changing: {}", verdict.says));
+            }
+        }
+        second
+    }
+
+    /// Whether an instance with new files fails `ready`, and nothing else speaks against it, such as a trial or a crash loop.
+    fn would_restart_as_broken(&self, id: &InstanceId, ready: &Verdict) -> bool {
+        let Some(host) = self.hosts.get(&id.host).and_then(Observation::seen) else { return false };
+        let (seen, declared) = (host.instances.get(id.role.as_str()), self.platform.declared.get(id));
+        let Some((seen, declared)) = seen.zip(declared).filter(|_| ready.fails()) else { return false };
+        let is_explained =
+            seen.on_trial || seen.held.is_some() || host.facts.crash_loops.contains_key(id.role.as_str());
+        !is_explained && seen.current.is_some_and(|current| current != declared.content_generation)
+    }
+
+    async fn look(&self, members: Vec<InstanceId>) -> ServiceObservation {
         let module = &self.service.module;
         let instances = || self.service.instances.iter().filter_map(|id| self.platform.declared.get(id));
         let is_used = |live: &&LiveSetting| instances().any(|instance| instance.takes(live));
@@ -160,7 +190,10 @@ impl ServiceLook<'_> {
         if let Some(restarts) = host.and_then(|host| host.facts.crash_loops.get(id.role.as_str())) {
             return Verdict::no(format!("its process keeps ending, {restarts} times so far; see `esplan logs {id}`"));
         }
-        let version = version(self.service, self.hosts, id);
-        self.questioning.confirm(&Question::Serves { instance: id.clone(), version }).await
+        self.questioning.confirm(&self.serves_question(id)).await
+    }
+
+    fn serves_question(&self, id: &InstanceId) -> Question {
+        Question::Serves { instance: id.clone(), version: version(self.service, self.hosts, id) }
     }
 }

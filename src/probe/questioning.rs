@@ -6,7 +6,7 @@ use futures::future::BoxFuture;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::Semaphore;
-use tokio::time::{Instant, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 /// How many questions are open at the same time. With all of them at once, a busy machine would answer each one late.
 pub(super) const QUESTIONS: usize = 24;
@@ -19,6 +19,11 @@ pub(super) const LAST_TURN: Duration = Duration::from_mins(1);
 
 /// The limit of a later try to read a setting: the longest timeout of such a read in the built-in modules.
 pub(super) const SLOW_READ: Duration = Duration::from_mins(1);
+
+/// How long a failure must last to count as evidence, and how often it is checked meanwhile. A voter that wakes from a pause
+/// needs some seconds to find its leader.
+const LASTING: Duration = Duration::from_secs(10);
+const RECHECK_EVERY: Duration = Duration::from_secs(2);
 
 pub(super) struct Questioning<'a> {
     services: &'a dyn Services,
@@ -34,6 +39,24 @@ impl<'a> Questioning<'a> {
     pub(super) fn new(services: &'a dyn Services, within: Duration) -> Self {
         let looks = std::array::from_fn(|_| services.for_one_look());
         Self { services, looks, within, last_turn: Instant::now() + LAST_TURN, turns: Semaphore::new(QUESTIONS) }
+    }
+
+    /// Without the answers so far.
+    pub(super) fn anew(&self) -> Self {
+        Self::new(self.services, self.within)
+    }
+
+    /// Whether every new answer to a question fails, for some seconds.
+    pub(super) async fn keeps_failing(&self, question: &Question) -> bool {
+        let until = Instant::now() + LASTING;
+        while Instant::now() < until {
+            sleep(RECHECK_EVERY).await;
+            let _turn = self.turns.acquire().await;
+            if !timeout(self.within, self.services.ask(question)).await.is_ok_and(|verdict| verdict.fails()) {
+                return false;
+            }
+        }
+        true
     }
 
     /// Asks until there is an answer.

@@ -4,8 +4,8 @@ use super::support::{asking, expr, gate, get, http_in_turn, id, module, name, pl
 use crate::desired::Instance;
 use crate::host::{AwaitedWork, Heartbeats, HookTime, Question, Services, SilenceRequest, WorkLeft};
 use crate::inventory::{
-    HostObservation, InstanceObservation, NotObserved, Observation, ProcessObservation, Running, ServiceObservation,
-    ValueReading, Verdict,
+    Doubt, HostObservation, InstanceObservation, NotObserved, Observation, ProcessObservation, Running,
+    ServiceObservation, Truth, ValueReading, Verdict,
 };
 use crate::model::{Digest, HostName, InstanceId, Module, Name, Repair, ServiceName, Settled};
 use crate::probe::questioning::{LAST_TURN, QUESTIONS, SLOW_READ};
@@ -13,6 +13,7 @@ use crate::probe::{LOOK_WITHIN, observe_services};
 use async_trait::async_trait;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use tokio::time::Instant;
@@ -25,6 +26,8 @@ struct Noted {
     /// Only the first try of each question hangs.
     silent_once: bool,
     delay: Duration,
+    /// Answers fail in these seconds since a beginning.
+    failing: Option<(Instant, &'static [Range<u64>])>,
 }
 
 impl Noted {
@@ -42,7 +45,10 @@ impl Noted {
 impl Services for Noted {
     async fn ask(&self, question: &Question) -> Verdict {
         self.note(format!("{question:?}")).await;
-        Verdict::yes("yes")
+        let fails = |(begun, times): (Instant, &[Range<u64>])| {
+            times.iter().any(|time| time.contains(&begun.elapsed().as_secs()))
+        };
+        if self.failing.is_some_and(fails) { Verdict::no("no") } else { Verdict::yes("yes") }
     }
 
     async fn read_setting(&self, _: &ServiceName, setting: &Name) -> Result<Value, String> {
@@ -250,4 +256,23 @@ async fn a_process_that_keeps_ending_does_not_serve_whatever_it_answers() {
     let seen = observe_services(&platform_of(module(), &[1, 2]), &hosts, &Noted::default()).await;
     let ready = &seen[&service()].ready;
     assert!(ready[&id(1)].fails() && ready[&id(2)].holds(), "{ready:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_instance_with_new_files_is_broken_only_if_its_failure_lasts() {
+    let (platform, mut hosts) = (platform_of(module(), &[1]), hosts(&[1]));
+    let Some(Observation::Seen(first)) = hosts.get_mut(&id(1).host) else { panic!("it is observed") };
+    first.instances.values_mut().for_each(|instance| instance.current = Some(Digest::of(b"earlier files")));
+    // Each answer takes a second, so the first look ends at second 3, and the next answer comes at second 6.
+    for (times, truth) in [
+        (&[0..5, 90..99], Truth::Holds),
+        (&[0..5, 7..99], Truth::Unknown(Doubt::Unanswered)),
+        (&[0..5, 5..99], Truth::Fails),
+    ] {
+        let waking =
+            Noted { delay: Duration::from_secs(1), failing: Some((Instant::now(), times)), ..Noted::default() };
+        let seen = &observe_services(&platform, &hosts, &waking).await[&service()];
+        assert_eq!(seen.ready[&id(1)].truth, truth, "{times:?}");
+        assert_eq!(seen.healthy.as_ref().map(Verdict::holds), Some(truth == Truth::Holds));
+    }
 }

@@ -27,7 +27,8 @@ pub(super) fn group(step: &Step) -> Option<StepGroup<'_>> {
         }
         StepKind::Undo { host, service, setting, on_trial: true, .. } => {
             let head = format!("end the trial of {setting} of {service}");
-            let note = format!("it may go back to the value that {host} has recorded");
+            let note =
+                format!("it may go back to the value that {host} has recorded; a shorter retention deletes data");
             StepGroup::without_instances(GroupKind::Setting, head, Some(service), note)
         }
         StepKind::Undo { host, service, setting, .. } => {

@@ -22,9 +22,8 @@ impl FlowWatch<'_> {
     /// Reads where each host is in its count when the run begins.
     pub(crate) async fn begin_count(&self, undo_log: &UndoLog<'_>) {
         self.state().stopped = self.stopped_hosts();
-        // While a setting is on trial, missing heartbeats are no older fault.
         if !self.is_waived() && !undo_log.find(|undo| undo.record.open_trial().is_some()).is_empty() {
-            self.state().expected = self.hosts().into_iter().filter(|host| !self.is_new(host)).collect();
+            self.expect_all();
         }
         _ = self.run.unless_interrupted(EarlyEnd::AtInterrupt, self.read_last(&self.hosts())).await;
     }

@@ -15,7 +15,7 @@ impl FlowWatch<'_> {
         let withheld = self.state().withheld.take();
         if let Some((step, why)) = withheld {
             let waiver = self.flow.service.module.heartbeats_waiver();
-            let trouble = StepError::new(Cause::Unsafe, format!("{why} (to write it anyway: --waive {waiver}=REASON)"));
+            let trouble = StepError::new(Cause::Gate, format!("{why} (to write it anyway: --waive {waiver}=REASON)"));
             let halt = self.run.site(&step, self.subject()).halt(&trouble).await;
             return Err(halt.amended(|report| "the other steps are done".clone_into(&mut report.then)));
         }

@@ -46,7 +46,8 @@ impl SettingCanary<'_> {
     /// Ends the trials that earlier runs have left.
     pub(crate) async fn end_trials(&self) -> Result<(), Halt> {
         let suspects = self.clear_earlier_trials().await?;
-        if suspects.is_empty() { Ok(()) } else { self.judge(&suspects).await }
+        let is_open = suspects.iter().any(|undo| undo.record.open_trial().is_some());
+        if is_open { self.judge(&suspects).await } else { self.accept(&suspects).await }
     }
 
     fn name(&self) -> String {
@@ -67,19 +68,17 @@ impl SettingCanary<'_> {
         trials.any(|trial| trial.written == *self.setting.name && trial.value == *value)
     }
 
-    /// Removes the records of the trials that can't be why heartbeats are missing. Returns the others.
+    /// Accepts the trials of earlier runs, unless heartbeats are missing. Then it returns them.
     async fn clear_earlier_trials(&self) -> Result<Vec<Undo>, Halt> {
         let lacks_heartbeats = self.watch.is_some_and(FlowWatch::lacks_heartbeats);
-        let is_suspect = |undo: &Undo| lacks_heartbeats && undo.record.open_trial().is_some();
-        let (suspects, cleared): (Vec<_>, Vec<_>) = self.trials().into_iter().partition(is_suspect);
-        self.accept(&cleared).await.map(|()| suspects)
+        if lacks_heartbeats { Ok(self.trials()) } else { self.accept(&self.trials()).await.map(|()| Vec::new()) }
     }
 
     /// Records what would put the setting back, if anything does. Returns whether heartbeats judge the write.
     async fn begin_trial(&self, step: &Step, new: &Value) -> Result<bool, StepError> {
         let Some((watch, gate)) = self.watch.zip(self.site.run.plan.heartbeat_gate(step)) else { return Ok(false) };
         let is_in_doubt = watch.unexplained_doubt().is_some();
-        if watch.state().working.is_empty() && !is_in_doubt {
+        if watch.state().working.is_empty() && !is_in_doubt && self.trials().is_empty() {
             return Ok(false);
         }
         match if step.no_return { None } else { self.read_reversal(new).await? } {
@@ -128,7 +127,9 @@ impl SettingCanary<'_> {
     /// Waits for heartbeats, and accepts the setting or puts it back. `suspects` are its trials of earlier runs.
     async fn judge(&self, suspects: &[Undo]) -> Result<(), Halt> {
         let (Some(watch), site, mut trials) = (self.watch, self.site, self.trials()) else { return Ok(()) };
-        if let Some(why) = suspects.iter().find_map(|undo| watch.why_not_blamed(undo.record.open_trial()?)) {
+        let excuse = trials.iter().find_map(|undo| watch.why_not_blamed(undo.record.open_trial()?));
+        if let Some(why) = excuse.filter(|_| !suspects.is_empty()) {
+            watch.expect_all();
             watch.warn(format!("{} stays on trial, because {why}", self.name())).await;
             return Ok(());
         }
@@ -142,6 +143,7 @@ impl SettingCanary<'_> {
         if trouble.expiry.is_none() || trouble.is_unanswered() {
             trials.drain(..suspects.len());
         }
+        trials.retain(|undo| undo.record.open_trial().is_some());
         let goes_back = is_interrupted || (trouble.cause == Cause::Gate && site.run.rolls_back());
         let left = if !goes_back || (trials.is_empty() && !suspects.is_empty()) {
             "was left as it is".to_owned()
@@ -185,6 +187,12 @@ impl FlowWatch<'_> {
         for undo in put_back.iter().rev() {
             _ = undo_log.discard(undo).await;
         }
+    }
+
+    /// While a setting is on trial, missing heartbeats are no older fault.
+    pub(super) fn expect_all(&self) {
+        let established = self.hosts().into_iter().filter(|host| !self.is_new(host));
+        self.state().expected.extend(established);
     }
 
     fn lacks_heartbeats(&self) -> bool {

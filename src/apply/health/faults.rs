@@ -27,9 +27,8 @@ impl ServiceHealth<'_> {
         let observed = self.run.inventory.services.get(name);
         let may_serve = observed.map_or(0, |seen| seen.ready.values().filter(|verdict| !verdict.fails()).count());
         if may_serve == 0 {
-            blocking(service)
-                .filter(|rule| rule.passes_at_start)
-                .for_each(|rule| services.ignore_fault(name, &rule.name));
+            let passing = blocking(service).filter(|rule| rule.passes_at_start);
+            passing.for_each(|rule| services.ignore_fault(name, &rule.name));
             return;
         }
         // A canary of an interrupted run may have caused the fault. So it spreads to no further instance without a waiver.
@@ -47,7 +46,8 @@ impl ServiceHealth<'_> {
             if rule.passes_at_start && was_down {
                 services.ignore_fault(name, &rule.name);
             } else {
-                self.warn_of(name, format!("{why}; the gates will take all of it for new")).await;
+                let text = format!("{why}; the gates will take all of it for new");
+                self.run.warn(EventSubject::Service(name.clone()), text).await;
             }
         }
     }
@@ -58,13 +58,9 @@ impl ServiceHealth<'_> {
         for rule in self.run.platform.services.get(name).into_iter().flat_map(blocking) {
             let found = retried(async || self.run.connections.services().fault(name, &rule.name).await).await;
             if let Some(says) = found.unwrap_or_else(Some).filter(|says| planned(rule) != Some(says)) {
-                self.warn_of(name, says).await;
+                self.run.warn(EventSubject::Service(name.clone()), says).await;
             }
         }
-    }
-
-    async fn warn_of(&self, service: &ServiceName, text: String) {
-        self.run.warn(EventSubject::Service(service.clone()), text).await;
     }
 }
 

@@ -84,10 +84,7 @@ impl Run<'_> {
         if result.as_ref().is_err_and(|trouble| trouble.expiry.is_some() && !trouble.is_unanswered()) {
             result = self.wait_for(&wait, &mut check).await;
         }
-        match result {
-            Err(trouble) if trouble.cause == Cause::Halted => Ok(()),
-            result => result,
-        }
+        result.or_else(|trouble| if trouble.cause == Cause::Halted { Ok(()) } else { Err(trouble) })
     }
 
     /// The first answer that does not hold.

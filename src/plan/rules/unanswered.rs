@@ -31,7 +31,7 @@ pub(in crate::plan) fn judge(known: &Known<'_>, safety: &mut Safety) {
         if let Some(MissingAnswer { message, help }) = silence {
             safety.refuse(Refusal::UNASKED, message, &help);
         }
-        if let Some(MissingAnswer { message, help }) = service.unread().filter(|_| !is_explained && !only_repairs) {
+        if let Some(MissingAnswer { message, help }) = service.unread(only_repairs).filter(|_| !is_explained) {
             safety.refuse(Refusal::SETTING_UNREAD, message, &help);
         }
     }
@@ -165,8 +165,8 @@ impl<'p, 'a> AskedService<'p, 'a> {
         Some(MissingAnswer { message: format!("the state of {id} is unknown: {says}"), help })
     }
 
-    /// Settings for which the plan may lack a step.
-    fn unread(&self) -> Option<MissingAnswer> {
+    /// Settings for which the plan may lack a step. Unread overrides do not keep back a plan that `only_repairs` instances.
+    fn unread(&self, only_repairs: bool) -> Option<MissingAnswer> {
         let input = &self.known.input;
         let selected: Vec<&Instance> = self.selected().map(|facts| facts.declared).collect();
         let mut verdicts = selected.iter().filter_map(|instance| self.observed.ready.get(&instance.id));
@@ -178,7 +178,7 @@ impl<'p, 'a> AskedService<'p, 'a> {
         let mut unread = unread_settings(input.platform, self.declared, input.inventory, &selected);
         // The new files may be what makes the overrides readable. If they stay unread, the next plan is refused.
         let is_slow = self.observed.ready.values().chain(&self.observed.healthy).any(Verdict::is_unknown);
-        if is_slow || !self.selected().any(|facts| facts.switch) {
+        if !only_repairs && (is_slow || !self.selected().any(|facts| facts.switch)) {
             unread.extend(unread_overrides(self.declared, input.inventory, &selected));
         }
         unread.retain(|setting, _| !self.may_answer_after_run() && !self.keeper_may_answer_after_run(setting));
@@ -186,10 +186,9 @@ impl<'p, 'a> AskedService<'p, 'a> {
         let names: Vec<&str> = unread.keys().map(|setting| setting.as_str()).collect();
         let (names, service) = (names.join(", "), &self.declared.name);
         let message = format!("{names} of {service} could not be read, so the plan may lack a step: {why}");
-        Some(MissingAnswer {
-            message,
-            help: "try again if the service is only slow; with a waiver the setting may stay as it is".to_owned(),
-        })
+        let help = "try again if the service is only slow, or select other services with --only; \
+                    with a waiver the setting may stay as it is";
+        Some(MissingAnswer { message, help: help.to_owned() })
     }
 
     /// Whether the plan repairs the service, or changes how it is asked. A refusal would then block the cure.

@@ -100,12 +100,13 @@ fn a_rejection_by_an_instance_that_is_not_selected_excuses_no_unread_setting() {
 }
 
 #[test]
-fn an_unread_setting_blocks_no_repair_of_another_service_and_needs_its_own_waiver() {
+fn neither_a_repair_elsewhere_nor_another_waiver_excuses_an_unread_setting() {
     let mut inventory = converged(&platform_of(&example_roles()));
     answers(&mut inventory, "store").settings.insert(name("moves"), Err("late".to_owned()));
     let mut with_dead = inventory.clone();
     kill(&mut with_dead, "coord@node1");
-    assert!(checked(&example_roles(), &with_dead, &free()).0.applyable());
+    assert_eq!(names(&checked(&example_roles(), &with_dead, &free()).0), [Refusal::SETTING_UNREAD]);
+    assert!(checked(&example_roles(), &with_dead, &only("coord@node1")).0.applyable());
 
     answers(&mut inventory, "store").ready.insert(id("store-hot@node1"), Verdict::unanswered("late"));
     let waivers = [(name(Refusal::UNASKED), "it is slow".to_owned())].into();

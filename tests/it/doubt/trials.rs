@@ -124,3 +124,15 @@ fn a_failed_value_is_not_written_again_until_heartbeats_arrive() {
         assert_eq!(left_to_do(&cluster, &with_cure).await, [""; 0]);
     });
 }
+
+#[test]
+fn a_correction_that_does_not_bring_the_lines_back_fails_at_each_try() {
+    paused(async {
+        let cluster = lost_after_write("small").await;
+        cluster.set_faults(blocked_by(&edited(&[]), "store", FlowPart::All));
+        for limit in ["tiny", "tiny", "little"] {
+            assert_eq!(applied(&cluster, &with_limit(limit)).await.exit_code(), 4, "{limit}");
+            assert_eq!(cluster.setting(&queue(), &name("limit")), "large");
+        }
+    });
+}

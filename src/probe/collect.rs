@@ -77,34 +77,39 @@ struct ServiceLook<'a> {
 }
 
 impl ServiceLook<'_> {
-    /// An instance that wakes from a pause fails `ready` for some seconds, and a plan would restart it as broken, before the
-    /// canary. So its failure counts only if it lasts. Otherwise all answers of that moment are outdated, and are asked for again.
+    /// An instance that wakes from a pause fails `ready` for some seconds, and a plan would restart it as broken, or take it
+    /// for the cause of an unread setting. So its failure counts only if it lasts. Otherwise the service is asked once more.
     async fn observe(&self, members: Vec<InstanceId>) -> ServiceObservation {
         let first = self.look(members.clone()).await;
-        let suspects = first.ready.iter().filter(|(id, verdict)| self.would_restart_as_broken(id, verdict));
+        let suspects = self.unproven_failures(&first);
         let watched =
-            suspects.map(async |(id, _)| (id, self.questioning.keeps_failing(&self.serves_question(id)).await));
+            suspects.iter().map(async |id| (id, self.questioning.keeps_failing(&self.serves_question(id)).await));
         let lasts: BTreeMap<&InstanceId, bool> = join_all(watched).await.into_iter().collect();
         if lasts.values().all(|lasts| *lasts) {
             return first;
         }
         let mut second = ServiceLook { questioning: &self.questioning.anew(), ..*self }.look(members).await;
-        for (id, verdict) in &mut second.ready {
-            if self.would_restart_as_broken(id, verdict) && lasts.get(id) != Some(&true) {
+        for id in self.unproven_failures(&second).into_iter().filter(|id| lasts.get(id) != Some(&true)) {
+            second.ready.entry(id).and_modify(|verdict| {
                 *verdict = Verdict::unanswered(format!("its answers keep changing: {}", verdict.says));
-            }
+            });
         }
         second
     }
 
-    /// Whether an instance with new files fails `ready`, and nothing else speaks against it, such as a trial or a crash loop.
-    fn would_restart_as_broken(&self, id: &InstanceId, ready: &Verdict) -> bool {
-        let Some(host) = self.hosts.get(&id.host).and_then(Observation::seen) else { return false };
-        let (seen, declared) = (host.instances.get(id.role.as_str()), self.platform.declared.get(id));
-        let Some((seen, declared)) = seen.zip(declared).filter(|_| ready.fails()) else { return false };
-        let is_explained =
-            seen.on_trial || seen.held.is_some() || host.facts.crash_loops.contains_key(id.role.as_str());
-        !is_explained && seen.current.is_some_and(|current| current != declared.content_generation)
+    /// The instances that fail `ready` while they have new files or a setting is unread, unless a trial, a hold or a crash
+    /// loop explains that.
+    fn unproven_failures(&self, observed: &ServiceObservation) -> Vec<InstanceId> {
+        let mut settings = observed.own.values().chain([&observed.settings]).flat_map(BTreeMap::values);
+        let has_unread = settings.any(Result::is_err);
+        let if_unproven = |id: &InstanceId| {
+            let (host, role) = (self.hosts.get(&id.host)?.seen()?, id.role.as_str());
+            let seen = host.instances.get(role)?;
+            let is_explained = seen.on_trial || seen.held.is_some() || host.facts.crash_loops.contains_key(role);
+            let has_new_files = seen.current? != self.platform.declared.get(id)?.content_generation;
+            (!is_explained && (has_new_files || has_unread)).then(|| id.clone())
+        };
+        observed.ready.iter().filter(|(_, verdict)| verdict.fails()).filter_map(|(id, _)| if_unproven(id)).collect()
     }
 
     async fn look(&self, members: Vec<InstanceId>) -> ServiceObservation {

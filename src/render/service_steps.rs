@@ -28,7 +28,7 @@ pub(super) fn group(step: &Step) -> Option<StepGroup<'_>> {
         StepKind::Undo { host, service, setting, on_trial: true, .. } => {
             let head = format!("end the trial of {setting} of {service}");
             let note =
-                format!("it may go back to the value that {host} has recorded; a shorter retention deletes data");
+                format!("it may go back to the value that {host} has recorded; for a retention, that may delete data");
             StepGroup::without_instances(GroupKind::Setting, head, Some(service), note)
         }
         StepKind::Undo { host, service, setting, .. } => {

@@ -27,11 +27,15 @@ pub(crate) struct SettingCanary<'s> {
 impl SettingCanary<'_> {
     /// Writes the setting, and has heartbeats judge it where they can.
     pub(crate) async fn write(&self, step: &Step, value: &Value) -> Result<(), Halt> {
-        if let Some(watch) = self.watch.filter(|watch| watch.lacks_heartbeats() && self.was_tried(value)) {
-            let why = format!("{} was not written: heartbeats are missing since a trial of that value", self.name());
-            watch.warn(why.clone()).await;
-            watch.state().withheld = Some((step.id.clone(), why));
-            return Ok(());
+        let tried = self.tried_values();
+        if let Some(watch) = self.watch.filter(|watch| watch.lacks_heartbeats() && !tried.is_empty()) {
+            if tried.contains(value) {
+                let why = format!("{} was not written: heartbeats are missing since that value's trial", self.name());
+                watch.warn(why.clone()).await;
+                watch.state().withheld = Some((step.id.clone(), why));
+                return Ok(());
+            }
+            watch.expect_all();
         }
         let suspects = self.clear_earlier_trials().await?;
         let is_judged = self.site.or_halt(self.begin_trial(step, value).await).await?;
@@ -43,11 +47,11 @@ impl SettingCanary<'_> {
         if is_judged || !suspects.is_empty() { self.judge(&suspects).await } else { Ok(()) }
     }
 
-    /// Ends the trials that earlier runs have left.
+    /// Ends the trials that earlier runs have left. One that was put back stays until heartbeats arrive.
     pub(crate) async fn end_trials(&self) -> Result<(), Halt> {
         let suspects = self.clear_earlier_trials().await?;
         let is_open = suspects.iter().any(|undo| undo.record.open_trial().is_some());
-        if is_open { self.judge(&suspects).await } else { self.accept(&suspects).await }
+        if is_open { self.judge(&suspects).await } else { Ok(()) }
     }
 
     fn name(&self) -> String {
@@ -61,11 +65,11 @@ impl SettingCanary<'_> {
         self.undo_log.find(|undo| undo.record.is_trial_of(service, instance, name))
     }
 
-    /// Whether the value has a trial, on any instance.
-    fn was_tried(&self, value: &Value) -> bool {
+    /// The values of the setting that have a trial, on any instance.
+    fn tried_values(&self) -> Vec<Value> {
         let of_service = self.undo_log.find(|undo| undo.record.service == *self.setting.service);
-        let mut trials = of_service.into_iter().filter_map(|undo| undo.record.trial);
-        trials.any(|trial| trial.written == *self.setting.name && trial.value == *value)
+        let trials = of_service.into_iter().filter_map(|undo| undo.record.trial);
+        trials.filter(|trial| trial.written == *self.setting.name).map(|trial| trial.value).collect()
     }
 
     /// Accepts the trials of earlier runs, unless heartbeats are missing. Then it returns them.
@@ -129,7 +133,6 @@ impl SettingCanary<'_> {
         let (Some(watch), site, mut trials) = (self.watch, self.site, self.trials()) else { return Ok(()) };
         let excuse = trials.iter().find_map(|undo| watch.why_not_blamed(undo.record.open_trial()?));
         if let Some(why) = excuse.filter(|_| !suspects.is_empty()) {
-            watch.expect_all();
             watch.warn(format!("{} stays on trial, because {why}", self.name())).await;
             return Ok(());
         }

@@ -130,8 +130,9 @@ fn a_correction_that_does_not_bring_the_lines_back_fails_at_each_try() {
     paused(async {
         let cluster = lost_after_write("small").await;
         cluster.set_faults(blocked_by(&edited(&[]), "store", FlowPart::All));
-        for limit in ["tiny", "tiny", "little"] {
-            assert_eq!(applied(&cluster, &with_limit(limit)).await.exit_code(), 4, "{limit}");
+        // The earlier value writes nothing, and clears no failed one.
+        for (limit, exit_code) in [("tiny", 4), ("tiny", 4), ("little", 4), ("large", 0), ("small", 4)] {
+            assert_eq!(applied(&cluster, &with_limit(limit)).await.exit_code(), exit_code, "{limit}");
             assert_eq!(cluster.setting(&queue(), &name("limit")), "large");
         }
     });

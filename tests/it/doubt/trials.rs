@@ -1,7 +1,7 @@
 //! A run is lost while a setting is on trial. The next one judges the setting.
 
 use crate::heartbeats::flow::{applied, blocked, blocked_by, edited, flowing, host, id, name, queue};
-use crate::platform::drive::{left_to_do, paused};
+use crate::platform::drive::{left_to_do, paused, settle};
 use es_cluster::desired::Platform;
 use es_cluster::sim::{Crash, FaultTime, Faults, FlowCause, FlowPart, ReadTarget, SimCluster};
 use std::time::Duration;
@@ -44,6 +44,7 @@ fn killed_at_every_operation_a_setting_that_stops_the_lines_is_put_back() {
             let next = applied(&cluster, &platform).await;
             assert_eq!(next.exit_code(), 4, "operation {at}");
             assert_eq!(cluster.setting(&queue(), &name("limit")), "large", "operation {at}");
+            settle(&cluster).await;
             applied(&cluster, &with_limit("large")).await.assert_done();
             assert!(cluster.hosts().iter().all(|host| cluster.machine(host).expect("a host").undo.is_empty()));
             first.outcome.is_none()

@@ -28,7 +28,8 @@ impl SettingCanary<'_> {
     /// Writes the setting, and has heartbeats judge it where they can.
     pub(crate) async fn write(&self, step: &Step, value: &Value) -> Result<(), Halt> {
         let tried = self.tried_values();
-        if let Some(watch) = self.watch.filter(|watch| watch.lacks_heartbeats() && !tried.is_empty()) {
+        let follows_trial = self.watch.is_some_and(FlowWatch::lacks_heartbeats) && !tried.is_empty();
+        if let Some(watch) = self.watch.filter(|_| follows_trial) {
             if tried.contains(value) {
                 let why = format!("{} was not written: heartbeats are missing since that value's trial", self.name());
                 watch.warn(why.clone()).await;
@@ -44,14 +45,16 @@ impl SettingCanary<'_> {
             let halt = self.site.halt(&StepError { action: None, ..trouble }).await;
             return Err(halt.amended(|report| report.then = format!("{then}; {NOTHING_ELSE}")));
         }
-        if is_judged || !suspects.is_empty() { self.judge(&suspects).await } else { Ok(()) }
+        if is_judged || !suspects.is_empty() { self.judge(&suspects, follows_trial).await } else { Ok(()) }
     }
 
     /// Ends the trials that earlier runs have left. One that was put back stays until heartbeats arrive.
     pub(crate) async fn end_trials(&self) -> Result<(), Halt> {
         let suspects = self.clear_earlier_trials().await?;
         let is_open = suspects.iter().any(|undo| undo.record.open_trial().is_some());
-        if is_open { self.judge(&suspects).await } else { Ok(()) }
+        let Some(watch) = self.watch.filter(|_| !is_open) else { return self.judge(&suspects, true).await };
+        watch.state().put_back.extend(suspects);
+        Ok(())
     }
 
     fn name(&self) -> String {
@@ -82,7 +85,7 @@ impl SettingCanary<'_> {
     async fn begin_trial(&self, step: &Step, new: &Value) -> Result<bool, StepError> {
         let Some((watch, gate)) = self.watch.zip(self.site.run.plan.heartbeat_gate(step)) else { return Ok(false) };
         let is_in_doubt = watch.unexplained_doubt().is_some();
-        if watch.state().working.is_empty() && !is_in_doubt && self.trials().is_empty() {
+        if watch.state().working.is_empty() && !is_in_doubt && self.tried_values().is_empty() {
             return Ok(false);
         }
         match if step.no_return { None } else { self.read_reversal(new).await? } {
@@ -129,15 +132,15 @@ impl SettingCanary<'_> {
     }
 
     /// Waits for heartbeats, and accepts the setting or puts it back. `suspects` are its trials of earlier runs.
-    async fn judge(&self, suspects: &[Undo]) -> Result<(), Halt> {
+    /// `follows_trial`: heartbeats were missing before this step, and the setting had a trial on any instance.
+    async fn judge(&self, suspects: &[Undo], follows_trial: bool) -> Result<(), Halt> {
         let (Some(watch), site, mut trials) = (self.watch, self.site, self.trials()) else { return Ok(()) };
         let excuse = trials.iter().find_map(|undo| watch.why_not_blamed(undo.record.open_trial()?));
-        if let Some(why) = excuse.filter(|_| !suspects.is_empty()) {
+        if let Some(why) = excuse.filter(|_| follows_trial) {
             watch.warn(format!("{} stays on trial, because {why}", self.name())).await;
             return Ok(());
         }
-        let lacks_baseline = !suspects.is_empty() || watch.unexplained_doubt().is_some();
-        let gate = watch.gate_of_canary(site.subject.clone(), lacks_baseline);
+        let gate = watch.gate_of_canary(site.subject.clone(), follows_trial || watch.unexplained_doubt().is_some());
         let Err(trouble) = site.recorded(ActionKind::AwaitHeartbeats, watch.pass(site.step, &gate)).await else {
             return self.accept(&trials).await;
         };

@@ -12,10 +12,8 @@ use std::sync::Arc;
 impl ServiceHealth<'_> {
     /// Reads the faults of the step's service, if this is its first step. Steps that begin together all wait for that.
     pub(crate) async fn note_faults(&self, step: &Step) {
-        let name = match &step.kind {
-            StepKind::Backup { .. } => None,
-            kind => kind.service().or(kind.rolls().first().map(|roll| &roll.service)),
-        };
+        let name = step.kind.service().or(step.kind.rolls().first().map(|roll| &roll.service));
+        let name = name.filter(|_| !matches!(step.kind, StepKind::Backup { .. }));
         let service = name.and_then(|name| self.run.platform.services.get(name));
         let Some(service) = service.filter(|service| blocking(service).next().is_some()) else { return };
         let noted = Arc::clone(locked(&self.state).faults_noted.entry(service.name.clone()).or_default());

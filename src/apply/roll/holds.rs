@@ -104,7 +104,6 @@ impl InstanceRoll<'_> {
 
     /// The hold that the instance had when the plan was made.
     pub(crate) fn existing_hold(&self) -> Option<Hold> {
-        let id = &self.instance.id;
-        self.run.inventory.instance(id)?.held.clone()
+        self.run.inventory.instance(&self.instance.id)?.held.clone()
     }
 }

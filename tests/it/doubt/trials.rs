@@ -136,5 +136,8 @@ fn a_correction_that_does_not_bring_the_lines_back_fails_at_each_try() {
             assert_eq!(applied(&cluster, &with_limit(limit)).await.exit_code(), exit_code, "{limit}");
             assert_eq!(cluster.setting(&queue(), &name("limit")), "large");
         }
+        let with_cure = edited(&[("/* store */", r#"word "b";"#)]);
+        applied(&cluster, &with_cure).await.assert_done();
+        assert_eq!(left_to_do(&cluster, &with_cure).await, [""; 0]);
     });
 }

@@ -52,9 +52,7 @@ impl SettingCanary<'_> {
     pub(crate) async fn end_trials(&self) -> Result<(), Halt> {
         let suspects = self.clear_earlier_trials().await?;
         let is_open = suspects.iter().any(|undo| undo.record.open_trial().is_some());
-        let Some(watch) = self.watch.filter(|_| !is_open) else { return self.judge(&suspects, true).await };
-        watch.state().put_back.extend(suspects);
-        Ok(())
+        if is_open { self.judge(&suspects, true).await } else { Ok(()) }
     }
 
     fn name(&self) -> String {

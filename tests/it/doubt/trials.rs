@@ -138,6 +138,7 @@ fn a_correction_that_does_not_bring_the_lines_back_fails_at_each_try() {
         }
         let with_cure = edited(&[("/* store */", r#"word "b";"#)]);
         applied(&cluster, &with_cure).await.assert_done();
+        applied(&cluster, &with_cure).await.assert_done();
         assert_eq!(left_to_do(&cluster, &with_cure).await, [""; 0]);
     });
 }

@@ -1,8 +1,9 @@
 //! Records of runs on a host: who has its lock, holds, and settings to put back.
 
 use super::printable::printable;
-use crate::model::{Digest, InstanceId, Name, ServiceName};
+use crate::model::{Digest, HostName, InstanceId, Name, ServiceName};
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 
 /// Longest reason of a hold in a message, in characters.
 const REASON: usize = 160;
@@ -120,6 +121,9 @@ pub struct SettingTrial {
     pub value: serde_json::Value,
     /// When, in seconds since 1970.
     pub since: u64,
+    /// The hosts whose heartbeats did not arrive before the write. It is not blamed for these.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty", default)]
+    pub excused: BTreeSet<HostName>,
     /// Whether it has failed and was put back. The record then stays until heartbeats arrive again.
     pub is_put_back: bool,
 }

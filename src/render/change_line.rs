@@ -185,12 +185,14 @@ pub(super) fn change_line<'a>(change: &Change, diffs: &Diffs<'a>) -> ChangeLine<
         Change::NotHealthy { says, .. } => line('!', &format!("not healthy: {}", printable(says, LONGEST))),
         Change::UndoLeft { service, setting, value, on_trial, .. } => {
             let value = printable(&value.to_string(), LONGEST);
-            let (run, state) = if *on_trial {
-                ("earlier", "on trial; before that it was")
+            let says = if *on_trial {
+                format!(
+                    "an earlier run has not ended its trial of {setting} of {service}; the value before was {value}"
+                )
             } else {
-                ("interrupted", "changed; it is set back to")
+                format!("an interrupted run left {setting} of {service} changed; it is set back to {value}")
             };
-            line('!', &format!("an {run} run left {setting} of {service} {state} {value}"))
+            line('!', &says)
         }
         Change::Setting { setting, observed, repair, .. } => {
             let repair = printable(&repair.to_string(), LONGEST);

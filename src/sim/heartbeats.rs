@@ -76,7 +76,9 @@ impl SimWorld {
             FlowCause::Generation(content) => {
                 self.members.keys().any(|id| self.process(id).is_some_and(|process| process.content == *content))
             }
-            FlowCause::Setting(value) => self.settings.values().any(|set| set == value),
+            FlowCause::Setting(value) => {
+                self.settings.values().chain(self.own_settings.values()).any(|set| set == value)
+            }
         }
     }
 

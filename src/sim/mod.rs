@@ -142,6 +142,16 @@ impl SimCluster {
         self.world().settings.get(&(service.clone(), setting.clone())).cloned().unwrap_or(Value::Null)
     }
 
+    /// A setting of one instance.
+    pub fn own_setting(&self, instance: &InstanceId, setting: &Name) -> Option<Value> {
+        self.world().own_settings.get(&(instance.clone(), setting.clone())).cloned()
+    }
+
+    /// Changes a setting of one instance by hand.
+    pub fn set_own_setting(&self, instance: &InstanceId, setting: &Name, value: Value) {
+        self.world().own_settings.insert((instance.clone(), setting.clone()), value);
+    }
+
     /// Changes a setting by hand.
     pub fn set_setting(&self, service: &ServiceName, setting: &Name, value: Value) {
         self.world().settings.insert((service.clone(), setting.clone()), value);

@@ -198,11 +198,15 @@ impl Services for SimServices {
     fn switched(&self, _: &InstanceId, _: Digest) {}
 
     async fn read_own_setting(&self, instance: &InstanceId, setting: &Name) -> Result<Value, String> {
-        Err(format!("{instance} has no setting {setting} of its own"))
+        self.cluster
+            .own_setting(instance, setting)
+            .ok_or_else(|| format!("{instance} has no setting {setting} of its own"))
     }
 
-    async fn write_own_setting(&self, instance: &InstanceId, setting: &Name, _: &Value) -> Result<(), String> {
-        Err(format!("{instance} has no setting {setting} of its own"))
+    async fn write_own_setting(&self, instance: &InstanceId, setting: &Name, value: &Value) -> Result<(), String> {
+        self.read_own_setting(instance, setting).await?;
+        self.cluster.set_own_setting(instance, setting, value.clone());
+        Ok(())
     }
 
     async fn status_values(&self, _: &ServiceName) -> Vec<ValueReading> {

@@ -24,6 +24,8 @@ pub(crate) struct SimWorld {
     pub(crate) hosts: BTreeMap<HostName, SimMachine>,
     pub(crate) members: BTreeMap<InstanceId, SimMember>,
     pub(crate) settings: BTreeMap<(ServiceName, Name), Value>,
+    /// An instance has only those settings of its own that a test has set.
+    pub(crate) own_settings: BTreeMap<(InstanceId, Name), Value>,
     pub(crate) placement: Vec<DataPiece>,
     pub(crate) trace: Vec<Traced>,
     pub(crate) operations: usize,
@@ -75,6 +77,7 @@ impl SimWorld {
             hosts: BTreeMap::new(),
             members: BTreeMap::new(),
             settings: BTreeMap::new(),
+            own_settings: BTreeMap::new(),
             placement: Vec::new(),
             trace: Vec::new(),
             operations: 0,

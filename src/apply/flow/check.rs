@@ -202,6 +202,6 @@ impl FlowWatch<'_> {
 fn doubt_of(result: Result<(), StepError>) -> Result<Option<StepError>, StepError> {
     match result {
         Err(trouble) if trouble.cause != Cause::Gate => Err(trouble),
-        result => Ok(result.err().filter(|trouble| trouble.expiry.is_none() || trouble.is_unanswered())),
+        result => Ok(result.err().filter(|trouble| !trouble.has_expired_with_answer())),
     }
 }

@@ -22,9 +22,8 @@ impl FlowWatch<'_> {
     /// Reads where each host is in its count when the run begins.
     pub(crate) async fn begin_count(&self, undo_log: &UndoLog<'_>) {
         self.state().stopped = self.stopped_hosts();
-        if !self.is_waived() && !undo_log.find(|undo| undo.record.open_trial().is_some()).is_empty() {
-            self.expect_all();
-        }
+        let records = undo_log.find(|_| !self.is_waived());
+        records.iter().filter_map(|undo| undo.record.open_trial()).for_each(|trial| self.expect_hosts_of(trial));
         _ = self.run.unless_interrupted(EarlyEnd::AtInterrupt, self.read_last(&self.hosts())).await;
     }
 

@@ -31,11 +31,12 @@ impl FlowWatch<'_> {
         }
         let observed = self.run.inventory.instance(&roll.instance);
         let was_switched = observed.is_some_and(|seen| seen.on_trial && seen.previous.is_some()) && !roll.switches();
-        Some(self.gate_of_canary(subject, was_switched && self.were_others_up(&roll.service)))
+        let lacks_baseline = was_switched && self.were_others_up(&roll.service);
+        Some(FlowGate { subject, hosts: self.hosts(), of_carriers: None, lacks_baseline })
     }
 
-    pub(super) fn gate_of_canary(&self, subject: EventSubject, lacks_baseline: bool) -> FlowGate {
-        FlowGate { subject, hosts: self.hosts(), of_carriers: None, lacks_baseline }
+    pub(super) fn gate_of_setting(&self, subject: EventSubject, lacks_baseline: bool) -> FlowGate {
+        FlowGate { subject, hosts: self.state().expected.iter().cloned().collect(), of_carriers: None, lacks_baseline }
     }
 
     /// The gate for the heartbeats that these members of a service carry.
@@ -88,7 +89,10 @@ impl FlowWatch<'_> {
         let starts = |host: &HostName| {
             (gate.of_carriers.is_some() || is_own(host)) && !is_stopped && !is_partial && self.is_new(host)
         };
-        let is_awaited = |host: &&HostName| works(host) || ((suspects_change || starts(host)) && self.has_way(host));
+        let may_be_hit = |host: &HostName| {
+            suspects_change || (gate.lacks_baseline && (is_own(host) || self.state().expected.contains(host)))
+        };
+        let is_awaited = |host: &&HostName| works(host) || ((may_be_hit(host) || starts(host)) && self.has_way(host));
         let hosts: Vec<HostName> = gate.hosts.iter().filter(is_awaited).cloned().collect();
         let last = self.read_writing(wait, &hosts).await?;
         let takes_any = is_partial && !suspects_change;

@@ -6,7 +6,7 @@ use crate::apply::report::{Cause, Halt, NOTHING_ELSE, StepError};
 use crate::apply::run::{EarlyEnd, StepSite, seconds_since_1970};
 use crate::apply::settings::{SettingAccess, Undo, UndoLog};
 use crate::inventory::{SettingTrial, UndoRecord};
-use crate::model::Name;
+use crate::model::{HostName, Name};
 use crate::plan::{ActionKind, HeartbeatGate, Step};
 use serde_json::Value;
 use std::time::Duration;
@@ -27,16 +27,19 @@ pub(crate) struct SettingCanary<'s> {
 impl SettingCanary<'_> {
     /// Writes the setting, and has heartbeats judge it where they can.
     pub(crate) async fn write(&self, step: &Step, value: &Value) -> Result<(), Halt> {
-        let tried = self.tried_values();
-        let follows_trial = self.watch.is_some_and(FlowWatch::lacks_heartbeats) && !tried.is_empty();
+        let is_refused = || self.is_suspected() && self.tried().iter().any(|trial| trial.value == *value);
+        if is_refused() {
+            self.end_trials().await?;
+        }
+        let follows_trial = self.is_suspected();
         if let Some(watch) = self.watch.filter(|_| follows_trial) {
-            if tried.contains(value) {
+            if is_refused() {
                 let why = format!("{} was not written: heartbeats are missing since that value's trial", self.name());
                 watch.warn(why.clone()).await;
                 watch.state().withheld = Some((step.id.clone(), why));
                 return Ok(());
             }
-            watch.expect_all();
+            self.tried().iter().for_each(|trial| watch.expect_hosts_of(trial));
         }
         let suspects = self.clear_earlier_trials().await?;
         let is_judged = self.site.or_halt(self.begin_trial(step, value).await).await?;
@@ -66,24 +69,27 @@ impl SettingCanary<'_> {
         self.undo_log.find(|undo| undo.record.is_trial_of(service, instance, name))
     }
 
-    /// The values of the setting that have a trial, on any instance.
-    fn tried_values(&self) -> Vec<Value> {
+    /// The trials of the setting on all instances.
+    fn tried(&self) -> Vec<SettingTrial> {
         let of_service = self.undo_log.find(|undo| undo.record.service == *self.setting.service);
         let trials = of_service.into_iter().filter_map(|undo| undo.record.trial);
-        trials.filter(|trial| trial.written == *self.setting.name).map(|trial| trial.value).collect()
+        trials.filter(|trial| trial.written == *self.setting.name).collect()
+    }
+
+    fn is_suspected(&self) -> bool {
+        self.watch.is_some_and(|watch| self.tried().iter().any(|trial| watch.lacks_heartbeats_since(trial)))
     }
 
     /// Accepts the trials of earlier runs, unless heartbeats are missing. Then it returns them.
     async fn clear_earlier_trials(&self) -> Result<Vec<Undo>, Halt> {
-        let lacks_heartbeats = self.watch.is_some_and(FlowWatch::lacks_heartbeats);
-        if lacks_heartbeats { Ok(self.trials()) } else { self.accept(&self.trials()).await.map(|()| Vec::new()) }
+        if self.is_suspected() { Ok(self.trials()) } else { self.accept(&self.trials()).await.map(|()| Vec::new()) }
     }
 
     /// Records what would put the setting back, if anything does. Returns whether heartbeats judge the write.
     async fn begin_trial(&self, step: &Step, new: &Value) -> Result<bool, StepError> {
         let Some((watch, gate)) = self.watch.zip(self.site.run.plan.heartbeat_gate(step)) else { return Ok(false) };
         let is_in_doubt = watch.unexplained_doubt().is_some();
-        if watch.state().working.is_empty() && !is_in_doubt && self.tried_values().is_empty() {
+        if watch.state().working.is_empty() && !is_in_doubt && self.tried().is_empty() {
             return Ok(false);
         }
         match if step.no_return { None } else { self.read_reversal(new).await? } {
@@ -125,7 +131,8 @@ impl SettingCanary<'_> {
         let owned_by = owner.map_or(service.as_str(), |id| id.role.as_str());
         let file = format!("{owned_by}.{name}.trial-{:04}.json", self.trials().len() + 1);
         let (written, of_instance, since) = (name.clone(), owner.is_some(), seconds_since_1970());
-        let trial = Some(SettingTrial { written, of_instance, value: new.clone(), since, is_put_back: false });
+        let excused = self.watch.into_iter().flat_map(FlowWatch::unexpected_hosts).collect();
+        let trial = Some(SettingTrial { written, of_instance, value: new.clone(), since, excused, is_put_back: false });
         self.undo_log.save(file, UndoRecord { service: service.clone(), instance, setting, value, trial }).await
     }
 
@@ -138,13 +145,13 @@ impl SettingCanary<'_> {
             watch.warn(format!("{} stays on trial, because {why}", self.name())).await;
             return Ok(());
         }
-        let gate = watch.gate_of_canary(site.subject.clone(), follows_trial || watch.unexplained_doubt().is_some());
+        let gate = watch.gate_of_setting(site.subject.clone(), follows_trial || watch.unexplained_doubt().is_some());
         let Err(trouble) = site.recorded(ActionKind::AwaitHeartbeats, watch.pass(site.step, &gate)).await else {
             return self.accept(&trials).await;
         };
         let (halt, is_interrupted) = (site.halt(&trouble).await, trouble.cause == Cause::Halted);
-        // Without evidence the run takes back only what it has written itself.
-        if trouble.expiry.is_none() || trouble.is_unanswered() {
+        // Without evidence the run takes back only what it has written itself, and its count proves no recovery.
+        if !trouble.has_expired_with_answer() {
             trials.drain(..suspects.len());
         }
         trials.retain(|undo| undo.record.open_trial().is_some());
@@ -156,7 +163,7 @@ impl SettingCanary<'_> {
         } else if let Err(trouble) = self.put_back(&trials).await {
             format!("could not be put back: {}", trouble.why)
         } else {
-            watch.state().put_back.extend(trials);
+            watch.state().put_back.extend(trials.into_iter().filter(|_| trouble.has_expired_with_answer()));
             "was put back".to_owned()
         };
         if is_interrupted {
@@ -193,15 +200,24 @@ impl FlowWatch<'_> {
         }
     }
 
-    /// While a setting is on trial, missing heartbeats are no older fault.
-    pub(super) fn expect_all(&self) {
-        let established = self.hosts().into_iter().filter(|host| !self.is_new(host));
-        self.state().expected.extend(established);
+    fn unexpected_hosts(&self) -> impl Iterator<Item = HostName> {
+        self.flow.senders.keys().copied().filter(|host| !self.state().expected.contains(*host)).cloned()
     }
 
-    fn lacks_heartbeats(&self) -> bool {
-        let state = self.state();
-        state.is_partial || state.is_stopped()
+    /// The hosts whose missing heartbeats are no fault that is older than the trial.
+    fn hosts_of(&self, trial: &SettingTrial) -> impl Iterator<Item = HostName> {
+        self.hosts().into_iter().filter(|host| !self.is_new(host) && !trial.excused.contains(host))
+    }
+
+    pub(super) fn expect_hosts_of(&self, trial: &SettingTrial) {
+        let hosts = self.hosts_of(trial);
+        self.state().expected.extend(hosts);
+    }
+
+    fn lacks_heartbeats_since(&self, trial: &SettingTrial) -> bool {
+        let (mut hosts, state) = (self.hosts_of(trial), self.state());
+        let lacks_host = state.before.is_some() && hosts.any(|host| !state.working.contains_key(&host));
+        lacks_host || state.is_partial || state.is_stopped()
     }
 
     /// Why the trial of an earlier run is not put back, although heartbeats are missing. The end of the run still needs them.

@@ -121,7 +121,7 @@ impl FlowWatch<'_> {
         if trouble.cause != Cause::Gate {
             return trouble;
         }
-        let (finding, help) = if trouble.expiry.is_some() && !trouble.is_unanswered() {
+        let (finding, help) = if trouble.has_expired_with_answer() {
             ("lines do not arrive", "if that is intended")
         } else {
             ("it is unknown whether lines arrive", "to go on without that")

@@ -87,6 +87,11 @@ impl StepError {
         self.expiry.as_ref().is_some_and(|expiry| expiry.is_unanswered)
     }
 
+    /// Whether a wait has run out of time although its last check got an answer. That is evidence of a fault.
+    pub(crate) fn has_expired_with_answer(&self) -> bool {
+        self.expiry.as_ref().is_some_and(|expiry| !expiry.is_unanswered)
+    }
+
     /// Whether a wait has run out of time with signs of slowness: missing answers, or progress.
     pub(crate) fn is_slow(&self) -> bool {
         self.expiry.as_ref().is_some_and(|expiry| expiry.is_unanswered || expiry.has_advanced)

@@ -81,7 +81,7 @@ impl Run<'_> {
         };
         let mut result = self.wait_for(&wait, &mut check).await;
         // One request that hangs can use up the overtime. If answers have come back, the soak goes on once more.
-        if result.as_ref().is_err_and(|trouble| trouble.expiry.is_some() && !trouble.is_unanswered()) {
+        if result.as_ref().is_err_and(StepError::has_expired_with_answer) {
             result = self.wait_for(&wait, &mut check).await;
         }
         result.or_else(|trouble| if trouble.cause == Cause::Halted { Ok(()) } else { Err(trouble) })

@@ -59,13 +59,13 @@ fn is_later_trial(known: &Known<'_>, change: &Change) -> bool {
 
 /// Adds the steps of single instances, with a gate after the first instance and after the last.
 fn add_by_instance(
-    by_instance: BTreeMap<InstanceId, Vec<StepDraft>>,
+    by_instance: Vec<Vec<StepDraft>>,
     service: &DesiredService,
     up: &BTreeSet<InstanceId>,
     sequence: &mut Sequence,
 ) {
     let last = by_instance.len().saturating_sub(1);
-    for (number, drafts) in by_instance.into_values().enumerate() {
+    for (number, drafts) in by_instance.into_iter().enumerate() {
         sequence.one_by_one(drafts);
         if let Some(gate) = service.module.healthy.as_ref().filter(|_| number == 0 || number == last) {
             let (gate, within, members) = (GateKind::Healthy, gate.within, Members::of(up.iter().cloned()));
@@ -177,12 +177,13 @@ pub(in crate::plan) fn service_draft(change: &Change, service: &DesiredService) 
     }
 }
 
-/// The steps for settings of single instances.
+/// The steps for settings of single instances. An instance with an open trial is first: its value may be what stops the
+/// heartbeats, and a write to another instance would get the blame.
 fn instance_drafts<'c>(
     known: &Known<'_>,
     changes: impl Iterator<Item = &'c Change>,
     service: &DesiredService,
-) -> BTreeMap<InstanceId, Vec<StepDraft>> {
+) -> Vec<Vec<StepDraft>> {
     let mut by_instance: BTreeMap<InstanceId, Vec<StepDraft>> = BTreeMap::new();
     for change in changes {
         let Change::Setting { service: name, instance: Some(id), setting, repair, .. } = change else { continue };
@@ -195,7 +196,14 @@ fn instance_drafts<'c>(
         let kind = StepKind::Repair { service: name.clone(), instance: Some(id.clone()), setting, value };
         by_instance.entry(id.clone()).or_default().push(StepDraft::new(step, kind, vec![Reason::NotSettled]));
     }
-    by_instance
+    let mut ordered: Vec<_> = by_instance.into_iter().collect();
+    ordered.sort_by_key(|(id, _)| !has_open_trial(known, id));
+    ordered.into_iter().map(|(_, drafts)| drafts).collect()
+}
+
+fn has_open_trial(known: &Known<'_>, id: &InstanceId) -> bool {
+    let mut records = known.input.host(&id.host).into_iter().flat_map(|seen| seen.undo.values());
+    records.any(|record| record.owner() == Some(id) && record.open_trial().is_some())
 }
 
 /// Whether a service is selected, and an instance of it is up.

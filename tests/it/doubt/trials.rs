@@ -1,8 +1,12 @@
 //! A run is lost while a setting is on trial. The next one judges the setting.
 
-use crate::heartbeats::flow::{applied, blocked, blocked_by, edited, flowing, host, id, name, queue};
-use crate::platform::drive::{left_to_do, paused, settle};
+use crate::heartbeats::flow::{
+    applied, applied_with, blocked, blocked_by, edited, flowing, host, id, name, queue, with_own_limits,
+};
+use crate::platform::drive::{How, left_to_do, paused, settle};
+use es_cluster::apply::Cancel;
 use es_cluster::desired::Platform;
+use es_cluster::plan::{PlanOptions, Target};
 use es_cluster::sim::{Crash, FaultTime, Faults, FlowCause, FlowPart, ReadTarget, SimCluster};
 use std::time::Duration;
 use tokio::time::sleep;
@@ -15,18 +19,48 @@ fn small_stops_lines() -> Faults {
     blocked(FlowCause::Setting("small".into()), FlowPart::All)
 }
 
+async fn until(holds: impl Fn() -> bool) {
+    while !holds() {
+        sleep(Duration::from_millis(10)).await;
+    }
+}
+
 /// The platform after a run that was killed as soon as it had written this limit.
 async fn lost_after_write(limit: &str) -> SimCluster {
+    lost_with_faults(limit, small_stops_lines()).await
+}
+
+async fn lost_with_faults(limit: &str, faults: Faults) -> SimCluster {
     let (cluster, platform) = (flowing().await, with_limit(limit));
-    cluster.set_faults(small_stops_lines());
-    let written = async {
-        while cluster.setting(&queue(), &name("limit")) != limit {
-            sleep(Duration::from_millis(10)).await;
-        }
-    };
+    cluster.set_faults(faults.clone());
     tokio::select! {
         run = applied(&cluster, &platform) => panic!("the run was not lost: {:?}", run.end()),
-        () = written => {}
+        () = until(|| cluster.setting(&queue(), &name("limit")) == limit) => {}
+    }
+    cluster.set_faults(faults);
+    cluster
+}
+
+const NODES: [&str; 3] = ["node1", "node2", "node3"];
+
+fn own_limits(cluster: &SimCluster) -> [serde_json::Value; 3] {
+    NODES.map(|node| cluster.own_setting(&id("queue", node), &name("limit")).expect("a limit"))
+}
+
+fn only(node: &str) -> PlanOptions {
+    PlanOptions { only: vec![Target::Instance(id("queue", node))], ..PlanOptions::default() }
+}
+
+/// The platform after a run that was killed as soon as it had given node2 a limit that stops the lines.
+async fn lost_after_write_on_node2() -> SimCluster {
+    let (cluster, platform, options, how) = (flowing().await, with_own_limits("small"), only("node2"), How::default());
+    for node in NODES {
+        cluster.set_own_setting(&id("queue", node), &name("limit"), "large".into());
+    }
+    cluster.set_faults(small_stops_lines());
+    tokio::select! {
+        run = applied_with(&cluster, &platform, &options, &how) => panic!("the run was not lost: {:?}", run.end()),
+        () = until(|| own_limits(&cluster)[1] == "small") => {}
     }
     cluster.set_faults(small_stops_lines());
     cluster
@@ -140,5 +174,72 @@ fn a_correction_that_does_not_bring_the_lines_back_fails_at_each_try() {
         applied(&cluster, &with_cure).await.assert_done();
         applied(&cluster, &with_cure).await.assert_done();
         assert_eq!(left_to_do(&cluster, &with_cure).await, [""; 0]);
+    });
+}
+
+#[test]
+fn a_correction_begins_with_the_instance_on_trial() {
+    paused(async {
+        let cluster = lost_after_write_on_node2().await;
+        applied(&cluster, &with_own_limits("huge")).await.assert_done();
+        assert_eq!(own_limits(&cluster), ["huge"; 3]);
+    });
+}
+
+#[test]
+fn a_correction_that_has_failed_on_another_instance_does_not_keep_a_trial_open() {
+    paused(async {
+        let (cluster, corrected) = (lost_after_write_on_node2().await, with_own_limits("huge"));
+        assert_eq!(applied_with(&cluster, &corrected, &only("node1"), &How::default()).await.exit_code(), 4);
+        assert_eq!(own_limits(&cluster), ["large", "small", "large"]);
+        assert_eq!(applied(&cluster, &corrected).await.exit_code(), 4);
+        assert_eq!(own_limits(&cluster), ["large"; 3]);
+        applied(&cluster, &corrected).await.assert_done();
+        assert_eq!(own_limits(&cluster), ["huge"; 3]);
+    });
+}
+
+#[test]
+fn a_setting_that_stops_the_lines_of_one_host_is_put_back() {
+    paused(async {
+        let faults = blocked(FlowCause::Setting("small".into()), FlowPart::Host(host("app3")));
+        let cluster = lost_with_faults("small", faults).await;
+        for _ in 0..2 {
+            assert_eq!(applied(&cluster, &with_limit("small")).await.exit_code(), 4);
+            assert_eq!(cluster.setting(&queue(), &name("limit")), "large");
+        }
+    });
+}
+
+#[test]
+fn a_setting_is_not_blamed_for_a_host_that_was_broken_before_its_write() {
+    for lost_limit in ["huge", "small"] {
+        paused(async {
+            let mut faults = blocked(FlowCause::Always, FlowPart::Host(host("app3")));
+            faults.flow.extend(small_stops_lines().flow);
+            let cluster = lost_with_faults(lost_limit, faults).await;
+            applied(&cluster, &with_limit("huge")).await.assert_done();
+            assert_eq!(left_to_do(&cluster, &with_limit("huge")).await, [""; 0]);
+        });
+    }
+}
+
+#[test]
+fn an_interrupted_trial_is_remembered_although_no_heartbeat_was_missing_yet() {
+    paused(async {
+        let (cluster, platform) = (flowing().await, with_limit("small"));
+        cluster.set_faults(Faults { write_takes: Duration::from_millis(100), ..Faults::default() });
+        let cancel = Cancel::new();
+        let (options, how) = (PlanOptions::default(), How::interrupted(cancel.clone()));
+        let interrupt = async {
+            until(|| !cluster.machine(&host("node1")).expect("a host").undo.is_empty()).await;
+            cancel.request();
+        };
+        let (run, ()) = tokio::join!(applied_with(&cluster, &platform, &options, &how), interrupt);
+        assert_eq!((run.exit_code(), run.heartbeats().count.missing), (130, Some(0)));
+
+        cluster.set_faults(blocked(FlowCause::Always, FlowPart::All));
+        assert_eq!(applied(&cluster, &platform).await.exit_code(), 4);
+        assert_eq!(cluster.setting(&queue(), &name("limit")), "large");
     });
 }

@@ -253,9 +253,14 @@ fn a_sender_that_gets_its_first_heartbeats_waits_for_them_also_as_a_canary() {
 
 #[test]
 fn the_canary_of_a_lost_run_does_not_pass_for_an_older_fault() {
+    assert_lost_canary_rolls_back("queue", "node1", FlowPart::All);
+    assert_lost_canary_rolls_back("sender", "app1", FlowPart::Host(host("app1")));
+}
+
+fn assert_lost_canary_rolls_back(role: &str, on: &str, blocked_part: FlowPart) {
     paused(async {
-        let (before, platform) = (flowing().await, changed("queue"));
-        let faults = blocked_by(&platform, "queue", FlowPart::All);
+        let (before, platform) = (flowing().await, changed(role));
+        let faults = blocked_by(&platform, role, blocked_part);
         for at in 0.. {
             let cluster = before.fork();
             cluster.set_faults(Faults { crash: Some(Crash { at, when: FaultTime::After }), ..faults.clone() });
@@ -267,7 +272,7 @@ fn the_canary_of_a_lost_run_does_not_pass_for_an_older_fault() {
             cluster.set_faults(faults.clone());
             settle(&cluster).await;
             let run = applied(&cluster, &platform).await;
-            assert_eq!(run.outcome.as_ref().expect("an end").rolled_back, [id("queue", "node1")], "{}", run.report());
+            assert_eq!(run.outcome.as_ref().expect("an end").rolled_back, [id(role, on)], "{}", run.report());
             return;
         }
     });

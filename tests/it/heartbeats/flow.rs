@@ -62,19 +62,25 @@ const CLUSTER: &str = r#"cluster "flow" { supervisor "systemd"; }
 
 /// The platform after these replacements in its file.
 pub(crate) fn edited(edits: &[(&str, &str)]) -> Platform {
-    with_forwarder(FORWARDER, edits)
+    with_modules(QUEUE, FORWARDER, edits)
 }
 
 /// A change of the forwarders, whose module does not let old and new instances run together.
 pub(crate) fn forwarders_recreated() -> Platform {
-    with_forwarder(&format!("{FORWARDER}\nstrategy \"recreate\""), &[("/* forwarder */", r#"word "b";"#)])
+    with_modules(QUEUE, &format!("{FORWARDER}\nstrategy \"recreate\""), &[("/* forwarder */", r#"word "b";"#)])
 }
 
-fn with_forwarder(forwarder: &str, edits: &[(&str, &str)]) -> Platform {
+/// The platform in which each instance of the queue keeps the limit for itself.
+pub(crate) fn with_own_limits(limit: &str) -> Platform {
+    let queue = QUEUE.replace(r#"setting="limit""#, r#"setting="limit" each=#true"#);
+    with_modules(&queue, FORWARDER, &[("/* queue */", &format!("limit \"{limit}\";"))])
+}
+
+fn with_modules(queue: &str, forwarder: &str, edits: &[(&str, &str)]) -> Platform {
     let mut texts =
         Texts([("modules/systemd.kdl".to_owned(), include_bytes!("../../../modules/systemd.kdl").to_vec())].into());
     for (name, nodes) in
-        [("queue", QUEUE), ("store", STORE), ("writer", WRITER), ("sender", SENDER), ("forwarder", forwarder)]
+        [("queue", queue), ("store", STORE), ("writer", WRITER), ("sender", SENDER), ("forwarder", forwarder)]
     {
         let process = r#"process { command "/usr/bin/run" "{{ word }}"; }"#;
         let module = format!("module \"{name}\" {{\ndoc \"A part.\"\n{process}\n{nodes}\n}}");

@@ -83,8 +83,7 @@ impl Executor<'_> {
                 return self.certify(&run.instance_of(step, instance)?, *source, *installs).await;
             }
             StepKind::Prepare { host, debris } => {
-                let instances = self.run.instances_on(host);
-                Op::Prepare { host: run.desired_host(host)?, instances, debris: debris.clone() }
+                Op::Prepare { host: run.desired_host(host)?, instances: run.instances_on(host), debris: debris.clone() }
             }
             StepKind::Fetch { host, folder } => {
                 Op::Fetch { host: run.desired_host(host)?, software: self.software(host, folder)? }
@@ -107,9 +106,8 @@ impl Executor<'_> {
                 Op::Install { host: run.desired_host(host)?, packages: packages.clone() }
             }
             StepKind::Describe { host } => {
-                let description = self.run.platform.description.clone();
-                let description = description
-                    .ok_or_else(|| StepError::new(Cause::Plan, "the files of the platform are not known here"))?;
+                let unknown = || StepError::new(Cause::Plan, "the files of the platform are not known here");
+                let description = run.platform.description.clone().ok_or_else(unknown)?;
                 Op::Describe { host: run.desired_host(host)?, description }
             }
             StepKind::Retire { host } => Op::Retire { host: run.desired_host(host)? },

@@ -31,14 +31,14 @@ impl SettingCanary<'_> {
         if is_refused() {
             self.end_trials().await?;
         }
+        if let Some(watch) = self.watch.filter(|_| is_refused()) {
+            let why = format!("{} was not written: heartbeats are missing since that value's trial", self.name());
+            watch.warn(why.clone()).await;
+            watch.state().withheld = Some((step.id.clone(), why));
+            return Ok(());
+        }
         let follows_trial = self.is_suspected();
         if let Some(watch) = self.watch.filter(|_| follows_trial) {
-            if is_refused() {
-                let why = format!("{} was not written: heartbeats are missing since that value's trial", self.name());
-                watch.warn(why.clone()).await;
-                watch.state().withheld = Some((step.id.clone(), why));
-                return Ok(());
-            }
             self.tried().iter().for_each(|trial| watch.expect_hosts_of(trial));
         }
         let suspects = self.clear_earlier_trials().await?;

@@ -158,7 +158,8 @@ impl MaintainedHost<'_> {
         };
         let Err(trouble) = run.wait_for(&self.wait("back from its reboot", within), check).await else { return Ok(()) };
         let (host, limit) = (self.name(), seconds(within));
-        run.state().without_journal.extend(trouble.is_unanswered().then(|| host.clone()));
+        let is_silent = trouble.expiry.as_ref().is_some_and(|expiry| expiry.is_unanswered);
+        run.state().without_journal.extend(is_silent.then(|| host.clone()));
         Err(trouble
             .expired_as(|says| format!("{host} was not back from its reboot within {limit} (--boot-timeout): {says}")))
     }

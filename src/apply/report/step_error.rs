@@ -82,11 +82,6 @@ impl StepError {
         self.expiry.as_ref()?.raised_by.as_deref()
     }
 
-    /// Whether a wait has run out of time without an answer.
-    pub(crate) fn is_unanswered(&self) -> bool {
-        self.expiry.as_ref().is_some_and(|expiry| expiry.is_unanswered)
-    }
-
     /// Whether a wait has run out of time although its last check got an answer. That is evidence of a fault.
     pub(crate) fn has_expired_with_answer(&self) -> bool {
         self.expiry.as_ref().is_some_and(|expiry| !expiry.is_unanswered)

@@ -286,22 +286,17 @@ impl<'a> Run<'a> {
     /// Does an operation, and repeats it when that may help.
     pub(crate) async fn operate(&self, op: &Op) -> Result<(), StepError> {
         let host = self.host(&op.host().name)?;
-        let (mut pause, mut attempt) = (PAUSE, 1);
-        loop {
-            let error = match host.run(op).await {
-                Ok(()) => return Ok(()),
-                Err(error) => error,
-            };
+        for attempt in 1..TRIES {
+            let Err(error) = host.run(op).await else { return Ok(()) };
             let may_help = matches!(error.kind, FailureKind::TryAgain | FailureKind::Unreachable);
-            if !may_help || attempt >= TRIES || self.locks_held().await.is_err() {
+            if !may_help || self.locks_held().await.is_err() {
                 return Err(error.into());
             }
             let (subject, why) = (EventSubject::Host(error.host.clone()), error.message);
             self.tell(EventKind::Retrying { subject, why, attempt, of: TRIES }).await;
-            tokio::time::sleep(pause).await;
-            pause *= 2;
-            attempt += 1;
+            tokio::time::sleep(PAUSE * 2_u32.pow(attempt - 1)).await;
         }
+        Ok(host.run(op).await?)
     }
 }
 

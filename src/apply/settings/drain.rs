@@ -169,12 +169,10 @@ impl UndoLog<'_> {
 /// The rest in words, with the reason why it does not get less, if that is known.
 fn describe_rest(rest: &[Value], why: &str) -> String {
     let word = |value: &Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
-    let name = |item: &Value| match item {
-        Value::Object(fields) => match fields.get("name") {
-            Some(name) => word(name),
-            None => fields.values().take(3).map(word).collect::<Vec<_>>().join(" "),
-        },
-        other => word(other),
+    let name = |item: &Value| match (item.get("name"), item.as_object()) {
+        (Some(name), _) => word(name),
+        (None, Some(fields)) => fields.values().take(3).map(word).collect::<Vec<_>>().join(" "),
+        (None, None) => word(item),
     };
     let names: Vec<String> = rest.iter().take(NAMED).map(name).collect();
     let more = if rest.len() > NAMED { ", …" } else { "" };

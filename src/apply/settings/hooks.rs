@@ -54,25 +54,19 @@ impl UndoLog<'_> {
         tries: u32,
         best_effort: bool,
     ) -> Result<(), StepError> {
-        let services = self.run.connections.services();
-        let list = when.word();
-        let mut attempt = 1;
-        loop {
+        let (services, subject) = (self.run.connections.services(), EventSubject::Instance(instance.id.clone()));
+        for attempt in 1..tries {
             let Err(why) = services.call(&instance.id, when, index).await else { return Ok(()) };
-            if attempt >= tries {
-                if best_effort {
-                    let text = format!("a best-effort request of `{list}` failed, which is allowed: {why}");
-                    self.run.warn(EventSubject::Instance(instance.id.clone()), text).await;
-                    return Ok(());
-                }
-                let why = format!("a request of `{list}` for {} failed: {why}", instance.id);
-                return Err(StepError::new(Cause::Setting, why));
-            }
-            let subject = EventSubject::Instance(instance.id.clone());
-            self.run.tell(EventKind::Retrying { subject, why, attempt, of: tries }).await;
+            self.run.tell(EventKind::Retrying { subject: subject.clone(), why, attempt, of: tries }).await;
             tokio::time::sleep(PAUSE).await;
-            attempt += 1;
         }
+        let Err(why) = services.call(&instance.id, when, index).await else { return Ok(()) };
+        let request = format!("request of `{}`", when.word());
+        if !best_effort {
+            return Err(StepError::new(Cause::Setting, format!("a {request} for {} failed: {why}", instance.id)));
+        }
+        self.run.warn(subject, format!("a best-effort {request} failed, which is allowed: {why}")).await;
+        Ok(())
     }
 }
 
@@ -87,13 +81,8 @@ fn request_to_service(probe: &Probe, instance: &Instance) -> Option<Vec<String>>
 
 /// The instances for which the condition of a hook holds.
 fn concerned<'i>(when: Option<&Expr>, instances: &'i [Arc<Instance>]) -> Result<Vec<&'i Arc<Instance>>, StepError> {
-    let if_concerned = |instance: &'i Arc<Instance>| Ok(applies(when, instance)?.then_some(instance));
-    instances.iter().map(if_concerned).filter_map(Result::transpose).collect()
-}
-
-/// Whether a hook's condition holds for an instance.
-fn applies(when: Option<&Expr>, instance: &Instance) -> Result<bool, StepError> {
-    let Some(Expr(text)) = when else { return Ok(true) };
+    let Some(Expr(text)) = when else { return Ok(instances.iter().collect()) };
     let wrong = |error| StepError::new(Cause::Setting, format!("`{}` can't be evaluated: {error}", text.value));
-    instance.context.eval_bool(&text.value).map_err(wrong)
+    let if_concerned = |one: &'i Arc<Instance>| Ok(one.context.eval_bool(&text.value).map_err(wrong)?.then_some(one));
+    instances.iter().map(if_concerned).filter_map(Result::transpose).collect()
 }

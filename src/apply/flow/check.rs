@@ -51,13 +51,12 @@ impl FlowWatch<'_> {
 
     fn needs_check(&self, step: &Step, service: &ServiceName) -> bool {
         let state = self.state();
-        let changed = &state.changed;
         match self.run.plan.heartbeat_gate(step) {
             _ if state.before.is_none() => true,
             _ if !self.run.state().recreated.is_empty() => false,
             None => false,
-            Some(HeartbeatGate::Carried) => changed.iter().any(|other| other != service),
-            Some(HeartbeatGate::Canary | HeartbeatGate::CanaryIfReversible) => !changed.is_empty(),
+            Some(HeartbeatGate::Carried) => state.changed.iter().any(|other| other != service),
+            Some(HeartbeatGate::Canary | HeartbeatGate::CanaryIfReversible) => !state.changed.is_empty(),
         }
     }
 

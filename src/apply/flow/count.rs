@@ -72,10 +72,9 @@ impl FlowWatch<'_> {
 
     /// The hosts whose heartbeats are expected to arrive again, however long the flow takes to recover.
     fn recovering(&self, end: &RunEnd) -> BTreeSet<HostName> {
-        let state = self.state();
-        let stops = self.run.plan.has_stops();
-        let is_back = !self.run.state().rolled_back.is_empty() || !state.put_back.is_empty();
-        if !stops && (*end == RunEnd::Done || is_back) { state.expected.clone() } else { BTreeSet::new() }
+        let is_back = !self.run.state().rolled_back.is_empty() || !self.state().put_back.is_empty();
+        let may_recover = !self.run.plan.has_stops() && (*end == RunEnd::Done || is_back);
+        if may_recover { self.state().expected.clone() } else { BTreeSet::new() }
     }
 
     /// Waits for the heartbeats that are on their way, at most for the limit of the flow. Unless the last one of a

@@ -1,7 +1,7 @@
 //! The first write of a setting is a canary. It is on trial until heartbeats have arrived, and is put back if they stop.
 //! After a lost run the next one ends the trial.
 
-use super::FlowWatch;
+use super::{FlowWatch, named};
 use crate::apply::report::{Cause, Halt, NOTHING_ELSE, StepError};
 use crate::apply::run::{EarlyEnd, StepSite, seconds_since_1970};
 use crate::apply::settings::{SettingAccess, Undo, UndoLog};
@@ -40,8 +40,10 @@ impl SettingCanary<'_> {
         let follows_trial = self.is_suspected();
         if let Some(watch) = self.watch.filter(|_| follows_trial) {
             self.tried().iter().for_each(|trial| watch.expect_hosts_of(trial));
+        } else {
+            self.accept(&self.trials()).await?;
         }
-        let suspects = self.clear_earlier_trials().await?;
+        let suspects = self.trials();
         let is_judged = self.site.or_halt(self.begin_trial(step, value).await).await?;
         if let Err(trouble) = self.site.recorded(ActionKind::Repair, self.setting.write(value)).await {
             let then = "a write without an answer may have taken effect; the next esapply finds that out";
@@ -53,9 +55,18 @@ impl SettingCanary<'_> {
 
     /// Ends the trials that earlier runs have left. One that was put back stays until heartbeats arrive.
     pub(crate) async fn end_trials(&self) -> Result<(), Halt> {
-        let suspects = self.clear_earlier_trials().await?;
-        let is_open = suspects.iter().any(|undo| undo.record.open_trial().is_some());
-        if is_open { self.judge(&suspects, true).await } else { Ok(()) }
+        let trials = self.trials();
+        if let Some((watch, trial)) = self.watch.zip(trials.iter().find_map(|undo| undo.record.open_trial())) {
+            if self.is_suspected() {
+                return self.judge(&trials, true).await;
+            }
+            let unchecked = named(watch.flow.senders.keys().copied().filter(|host| watch.state().awaits(host, trial)));
+            if !unchecked.is_empty() {
+                watch.warn(format!("{} stays on trial until heartbeats from {unchecked} are seen", self.name())).await;
+                return Ok(());
+            }
+        }
+        if self.is_suspected() { Ok(()) } else { self.accept(&trials).await }
     }
 
     fn name(&self) -> String {
@@ -77,12 +88,7 @@ impl SettingCanary<'_> {
     }
 
     fn is_suspected(&self) -> bool {
-        self.watch.is_some_and(|watch| self.tried().iter().any(|trial| watch.lacks_heartbeats_since(trial)))
-    }
-
-    /// Accepts the trials of earlier runs, unless heartbeats are missing. Then it returns them.
-    async fn clear_earlier_trials(&self) -> Result<Vec<Undo>, Halt> {
-        if self.is_suspected() { Ok(self.trials()) } else { self.accept(&self.trials()).await.map(|()| Vec::new()) }
+        self.watch.is_some_and(|watch| self.tried().iter().any(|trial| watch.state().lacks_heartbeats_since(trial)))
     }
 
     /// Records what would put the setting back, if anything does. Returns whether heartbeats judge the write.
@@ -125,9 +131,8 @@ impl SettingCanary<'_> {
     /// The record of a whole service is on the host of its first installed instance.
     async fn record_trial(&self, setting: Name, value: Value, new: &Value) -> Result<(), StepError> {
         let SettingAccess { run, service, instance: owner, name, .. } = self.setting;
-        let Some(instance) = owner.or(run.members_of(service).find(|id| run.is_installed(id))).cloned() else {
-            return Ok(());
-        };
+        let first_installed = run.members_of(service).find(|id| run.is_installed(id));
+        let Some(instance) = owner.or(first_installed).cloned() else { return Ok(()) };
         let owned_by = owner.map_or(service.as_str(), |id| id.role.as_str());
         let file = format!("{owned_by}.{name}.trial-{:04}.json", self.trials().len() + 1);
         let (written, of_instance, since) = (name.clone(), owner.is_some(), seconds_since_1970());
@@ -204,20 +209,10 @@ impl FlowWatch<'_> {
         self.flow.senders.keys().copied().filter(|host| !self.state().expected.contains(*host)).cloned()
     }
 
-    /// The hosts whose missing heartbeats are no fault that is older than the trial.
-    fn hosts_of(&self, trial: &SettingTrial) -> impl Iterator<Item = HostName> {
-        self.hosts().into_iter().filter(|host| !self.is_new(host) && !trial.excused.contains(host))
-    }
-
+    /// While a setting is on trial, missing heartbeats of these hosts are no older fault.
     pub(super) fn expect_hosts_of(&self, trial: &SettingTrial) {
-        let hosts = self.hosts_of(trial);
+        let hosts = self.hosts().into_iter().filter(|host| !self.is_new(host) && !trial.excused.contains(host));
         self.state().expected.extend(hosts);
-    }
-
-    fn lacks_heartbeats_since(&self, trial: &SettingTrial) -> bool {
-        let (mut hosts, state) = (self.hosts_of(trial), self.state());
-        let lacks_host = state.before.is_some() && hosts.any(|host| !state.working.contains_key(&host));
-        lacks_host || state.is_partial || state.is_stopped()
     }
 
     /// Why the trial of an earlier run is not put back, although heartbeats are missing. The end of the run still needs them.

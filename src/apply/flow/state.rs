@@ -2,7 +2,7 @@
 
 use crate::apply::report::StepError;
 use crate::apply::settings::Undo;
-use crate::inventory::{HeartbeatRange, WrittenHeartbeat};
+use crate::inventory::{HeartbeatRange, SettingTrial, WrittenHeartbeat};
 use crate::model::{HostName, ServiceName};
 use crate::plan::StepId;
 use std::collections::{BTreeMap, BTreeSet};
@@ -67,6 +67,15 @@ impl FlowState {
     /// Whether no heartbeats were seen to arrive at the last check, although some should.
     pub(super) fn is_stopped(&self) -> bool {
         self.working.is_empty() && (self.doubt.is_some() || !self.broken_before().is_empty())
+    }
+
+    /// Whether the heartbeats of a host arrived before the write of a setting, and were not seen at the last check.
+    pub(super) fn awaits(&self, host: &HostName, trial: &SettingTrial) -> bool {
+        !trial.excused.contains(host) && !self.working.contains_key(host)
+    }
+
+    pub(super) fn lacks_heartbeats_since(&self, trial: &SettingTrial) -> bool {
+        self.is_partial || self.is_stopped() || self.broken_before().iter().any(|host| self.awaits(host, trial))
     }
 
     /// Counts the heartbeats up to the last one of a host. `is_new`: the host had none when the run began.

@@ -6,7 +6,7 @@ use crate::heartbeats::flow::{
 use crate::platform::drive::{How, left_to_do, paused, settle};
 use es_cluster::apply::Cancel;
 use es_cluster::desired::Platform;
-use es_cluster::plan::{PlanOptions, Target};
+use es_cluster::plan::{PlanOptions, Request, Target};
 use es_cluster::sim::{Crash, FaultTime, Faults, FlowCause, FlowPart, ReadTarget, SimCluster};
 use std::time::Duration;
 use tokio::time::sleep;
@@ -241,5 +241,35 @@ fn an_interrupted_trial_is_remembered_although_no_heartbeat_was_missing_yet() {
         cluster.set_faults(blocked(FlowCause::Always, FlowPart::All));
         assert_eq!(applied(&cluster, &platform).await.exit_code(), 4);
         assert_eq!(cluster.setting(&queue(), &name("limit")), "large");
+    });
+}
+
+#[test]
+fn a_trial_waits_for_a_host_whose_shipper_is_stopped() {
+    paused(async {
+        let faults = blocked(FlowCause::Setting("small".into()), FlowPart::Host(host("app3")));
+        let (cluster, platform) = (lost_with_faults("small", faults).await, with_limit("small"));
+        let ask_shipper = async |request| {
+            let only = vec![Target::Instance(id("sender", "app3"))];
+            let options = PlanOptions { request: Some(request), only, ..PlanOptions::default() };
+            applied_with(&cluster, &platform, &options, &How::default()).await
+        };
+        ask_shipper(Request::Stop).await.assert_done();
+        assert!(applied(&cluster, &platform).await.warned().contains("stays on trial until heartbeats from app3"));
+        assert_eq!(ask_shipper(Request::Start).await.exit_code(), 4);
+        assert_eq!(applied(&cluster, &platform).await.exit_code(), 4);
+        assert_eq!(cluster.setting(&queue(), &name("limit")), "large");
+    });
+}
+
+#[test]
+fn a_trial_does_not_block_the_other_steps_while_one_host_is_unreadable() {
+    paused(async {
+        let cluster = lost_after_write("huge").await;
+        cluster.leave_unanswered([ReadTarget::Written(host("app3"))]);
+        let platform = edited(&[("/* queue */", r#"limit "huge";"#), ("/* forwarder */", r#"word "b";"#)]);
+        let run = applied(&cluster, &platform).await;
+        assert!(run.exit_code() == 4 && run.warned().contains("stays on trial"), "{:?}", run.end());
+        assert!(run.disturbed().contains(&id("forwarder", "node3")));
     });
 }

@@ -4,6 +4,7 @@
 //! passed on from here, so that a stage can use them without being able to import what reads files.
 
 mod bundle;
+mod listing;
 mod quote;
 mod secret;
 mod shell_functions;
@@ -11,6 +12,7 @@ mod shell_functions;
 pub use crate::config::{cases::*, cluster::*, module::*};
 pub use crate::primitives::*;
 pub use bundle::{Bundle, Contents};
+pub use listing::named;
 pub use quote::sh_quote;
 pub use secret::{Hidden, Secret, slow};
 pub use shell_functions::script_with_functions;

@@ -2,15 +2,15 @@
 //! what was broken before it, and a repair is not blocked. A host whose heartbeats can't be read is not broken: they must
 //! arrive at the end of the run.
 
+use super::FlowWatch;
 use super::hosts::LastHeartbeats;
 use super::state::FlowBeforeChanges;
 use super::wait::{AwaitedHeartbeats, HeartbeatDemand, unread_store};
-use super::{FlowWatch, named};
 use crate::apply::report::{Cause, StepError};
 use crate::apply::run::Wait;
 use crate::desired::DesiredService;
 use crate::inventory::{HeartbeatArrivals, HeartbeatRange, Verdict, WrittenHeartbeat};
-use crate::model::{HostName, ServiceName};
+use crate::model::{HostName, ServiceName, named};
 use crate::plan::{Action, HeartbeatGate, Step, StepId, Wave};
 use std::collections::BTreeSet;
 use std::time::Duration;

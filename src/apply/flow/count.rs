@@ -1,13 +1,13 @@
 //! What a run has cost: the heartbeats that were written during it, and what became of them.
 
+use super::FlowWatch;
 use super::state::SentHeartbeats;
-use super::{FlowWatch, named};
 use crate::apply::report::{HeartbeatReport, RunEnd};
 use crate::apply::run::{EarlyEnd, Unmet, Wait};
 use crate::apply::settings::UndoLog;
 use crate::history::HeartbeatCount;
 use crate::inventory::{HeartbeatArrivals, HeartbeatRange};
-use crate::model::HostName;
+use crate::model::{HostName, named};
 use crate::plan::StepId;
 use std::collections::{BTreeMap, BTreeSet};
 use tokio::time::{Duration, Instant, sleep};

@@ -1,12 +1,12 @@
 //! Reads the last heartbeat of hosts. A failed read says nothing about its host, so it is repeated.
 
-use super::{FlowWatch, named};
+use super::FlowWatch;
 use crate::apply::report::{Cause, StepError};
 use crate::apply::run::{Unmet, Wait, retried};
 use crate::desired::HeartbeatSender;
 use crate::host::{FailureKind, WRITERS_AT_ONCE};
 use crate::inventory::WrittenHeartbeat;
-use crate::model::HostName;
+use crate::model::{HostName, named};
 use futures::stream::{self, StreamExt as _};
 use std::collections::BTreeMap;
 use tokio::time::Instant;

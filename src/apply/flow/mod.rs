@@ -22,9 +22,6 @@ use state::FlowState;
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard};
 
-/// How many hosts a message names.
-const NAMED: usize = 5;
-
 /// The flow during a run.
 pub(crate) struct FlowWatch<'r> {
     run: &'r Run<'r>,
@@ -105,14 +102,5 @@ impl<'r> FlowWatch<'r> {
 
     async fn warn(&self, text: String) {
         self.run.warn(self.subject(), text).await;
-    }
-}
-
-/// `a, b, c, d, e and 3 more`.
-fn named<'h>(hosts: impl IntoIterator<Item = &'h HostName>) -> String {
-    let names: Vec<&str> = hosts.into_iter().map(HostName::as_str).collect();
-    match names.split_at_checked(NAMED) {
-        Some((first, others)) if !others.is_empty() => format!("{} and {} more", first.join(", "), others.len()),
-        _ => names.join(", "),
     }
 }

@@ -1,12 +1,12 @@
 //! The first write of a setting is a canary. It is on trial until heartbeats have arrived, and is put back if they stop.
 //! After a lost run the next one ends the trial.
 
-use super::{FlowWatch, named};
+use super::FlowWatch;
 use crate::apply::report::{Cause, Halt, NOTHING_ELSE, StepError};
 use crate::apply::run::{EarlyEnd, StepSite, seconds_since_1970};
 use crate::apply::settings::{SettingAccess, Undo, UndoLog};
 use crate::inventory::{SettingTrial, UndoRecord};
-use crate::model::{HostName, Name};
+use crate::model::{HostName, Name, named};
 use crate::plan::{ActionKind, HeartbeatGate, Step};
 use serde_json::Value;
 use std::time::Duration;

@@ -1,10 +1,10 @@
 //! Waits until heartbeats have arrived. It compares numbers, so no clock matters. A backlog that shrinks is progress.
 
-use super::{FlowWatch, named};
+use super::FlowWatch;
 use crate::apply::report::{Cause, StepError, seconds};
 use crate::apply::run::{Unmet, Wait};
 use crate::inventory::{HeartbeatArrivals, HeartbeatRange, WrittenHeartbeat};
-use crate::model::HostName;
+use crate::model::{HostName, named};
 use futures::future::join_all;
 use std::collections::BTreeMap;
 

@@ -3,12 +3,9 @@
 
 use super::Safety;
 use crate::desired::{Instance, Logins, Platform};
-use crate::model::{InstanceId, RoleId, ServiceName};
+use crate::model::{InstanceId, RoleId, ServiceName, named};
 use crate::plan::{PlanInput, Request, Step, StepKind};
 use std::collections::{BTreeMap, BTreeSet};
-
-/// Most roles and instances that a message names.
-const NAMED: usize = 5;
 
 pub(in crate::plan) fn judge(input: &PlanInput<'_>, steps: &[Step], safety: &mut Safety) {
     for software in input.platform.incomplete_software() {
@@ -51,7 +48,5 @@ fn subjects<'a>(platform: &Platform, ids: impl Iterator<Item = &'a InstanceId>) 
         let is_whole_role = platform.declared.keys().filter(|id| id.role == *role).nth(instances.len()).is_none();
         names.extend(if is_whole_role { vec![role.to_string()] } else { instances });
     }
-    let unnamed = names.len().saturating_sub(NAMED);
-    names.truncate(NAMED);
-    if unnamed == 0 { names.join(", ") } else { format!("{} and {unnamed} more", names.join(", ")) }
+    named(names)
 }

@@ -5,14 +5,11 @@ use super::budget::{Budget, Voters};
 use crate::desired::{DesiredService, Instance};
 use crate::diff::{Change, unread_overrides, unread_settings};
 use crate::inventory::{Doubt, ServiceObservation, Truth, Verdict};
-use crate::model::{InstanceId, Name};
+use crate::model::{InstanceId, Name, named};
 use crate::plan::known::facts::{ChangeLevel, Facts, InstanceState};
 use crate::plan::known::{Known, removed};
 use crate::plan::{Refusal, Request};
 use std::collections::BTreeSet;
-
-/// How many instances a message names.
-const NAMED: usize = 5;
 
 pub(in crate::plan) fn judge(known: &Known<'_>, safety: &mut Safety) {
     let services = known.input.platform.services.values();
@@ -97,9 +94,7 @@ impl<'p, 'a> AskedService<'p, 'a> {
 
     fn unknown_state(&self, silent: &[&Facts<'_>]) -> Option<String> {
         let why = self.why_silent(silent.first()?.id())?;
-        let names: Vec<String> = silent.iter().take(NAMED).map(|facts| facts.id().to_string()).collect();
-        let more = if silent.len() > NAMED { format!(" and {} more", silent.len() - NAMED) } else { String::new() };
-        Some(format!("the state of {}{more} is unknown: {why}", names.join(", ")))
+        Some(format!("the state of {} is unknown: {why}", named(silent.iter().map(|facts| facts.id()))))
     }
 
     /// Whether the plan writes a setting of the service, or removes an instance.

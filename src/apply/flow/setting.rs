@@ -1,11 +1,12 @@
 //! The first write of a setting is a canary. It is on trial until heartbeats have arrived, and is put back if they stop.
-//! After a lost run the next one ends the trial.
+//! After a lost run the next one ends the trial. Until that run has seen heartbeats from each host that worked before the
+//! write, it removes no record of the setting, and writes no tried value again.
 
 use super::FlowWatch;
 use crate::apply::report::{Cause, Halt, NOTHING_ELSE, StepError};
 use crate::apply::run::{EarlyEnd, StepSite, seconds_since_1970};
 use crate::apply::settings::{SettingAccess, Undo, UndoLog};
-use crate::inventory::{SettingTrial, UndoRecord};
+use crate::inventory::{Observation, SettingTrial, UndoRecord};
 use crate::model::{HostName, Name, named};
 use crate::plan::{ActionKind, HeartbeatGate, Step};
 use serde_json::Value;
@@ -27,12 +28,13 @@ pub(crate) struct SettingCanary<'s> {
 impl SettingCanary<'_> {
     /// Writes the setting, and has heartbeats judge it where they can.
     pub(crate) async fn write(&self, step: &Step, value: &Value) -> Result<(), Halt> {
-        let is_refused = || self.is_suspected() && self.tried().iter().any(|trial| trial.value == *value);
+        let is_unproven = || self.is_suspected() || !self.unseen_hosts().is_empty();
+        let is_refused = || is_unproven() && self.tried().iter().any(|trial| trial.value == *value);
         if is_refused() {
             self.end_trials().await?;
         }
         if let Some(watch) = self.watch.filter(|_| is_refused()) {
-            let why = format!("{} was not written: heartbeats are missing since that value's trial", self.name());
+            let why = format!("{} was not written: not all heartbeats were seen since that value's trial", self.name());
             watch.warn(why.clone()).await;
             watch.state().withheld = Some((step.id.clone(), why));
             return Ok(());
@@ -40,7 +42,7 @@ impl SettingCanary<'_> {
         let follows_trial = self.is_suspected();
         if let Some(watch) = self.watch.filter(|_| follows_trial) {
             self.tried().iter().for_each(|trial| watch.expect_hosts_of(trial));
-        } else {
+        } else if !is_unproven() {
             self.accept(&self.trials()).await?;
         }
         let suspects = self.trials();
@@ -56,17 +58,11 @@ impl SettingCanary<'_> {
     /// Ends the trials that earlier runs have left. One that was put back stays until heartbeats arrive.
     pub(crate) async fn end_trials(&self) -> Result<(), Halt> {
         let trials = self.trials();
-        if let Some((watch, trial)) = self.watch.zip(trials.iter().find_map(|undo| undo.record.open_trial())) {
-            if self.is_suspected() {
-                return self.judge(&trials, true).await;
-            }
-            let unchecked = named(watch.flow.senders.keys().copied().filter(|host| watch.state().awaits(host, trial)));
-            if !unchecked.is_empty() {
-                watch.warn(format!("{} stays on trial until heartbeats from {unchecked} are seen", self.name())).await;
-                return Ok(());
-            }
+        if !self.is_suspected() {
+            return self.accept(&trials).await;
         }
-        if self.is_suspected() { Ok(()) } else { self.accept(&trials).await }
+        let is_open = trials.iter().any(|undo| undo.record.open_trial().is_some());
+        if is_open { self.judge(&trials, true).await } else { Ok(()) }
     }
 
     fn name(&self) -> String {
@@ -89,6 +85,17 @@ impl SettingCanary<'_> {
 
     fn is_suspected(&self) -> bool {
         self.watch.is_some_and(|watch| self.tried().iter().any(|trial| watch.state().lacks_heartbeats_since(trial)))
+    }
+
+    /// The hosts that worked before an earlier run wrote the setting, and not at the last check, for whatever reason.
+    fn unseen_hosts(&self) -> Vec<HostName> {
+        let (Some(watch), run) = (self.watch, self.site.run) else { return Vec::new() };
+        let records = run.inventory.hosts.values().filter_map(Observation::seen).flat_map(|seen| seen.undo.values());
+        let mut earlier = self.tried();
+        earlier.retain(|trial| records.clone().any(|record| record.trial.as_ref() == Some(trial)));
+        let is_awaited = |host: &&HostName| earlier.iter().any(|trial| watch.state().awaits(host, trial));
+        let is_established = |host: &&HostName| run.observed(host).is_none() || !watch.is_new(host);
+        watch.flow.senders.keys().copied().filter(is_awaited).filter(is_established).cloned().collect()
     }
 
     /// Records what would put the setting back, if anything does. Returns whether heartbeats judge the write.
@@ -136,7 +143,8 @@ impl SettingCanary<'_> {
         let owned_by = owner.map_or(service.as_str(), |id| id.role.as_str());
         let file = format!("{owned_by}.{name}.trial-{:04}.json", self.trials().len() + 1);
         let (written, of_instance, since) = (name.clone(), owner.is_some(), seconds_since_1970());
-        let excused = self.watch.into_iter().flat_map(FlowWatch::unexpected_hosts).collect();
+        let (unexpected, unseen) = (self.watch.into_iter().flat_map(FlowWatch::unexpected_hosts), self.unseen_hosts());
+        let excused = unexpected.filter(|host| !unseen.contains(host)).collect();
         let trial = Some(SettingTrial { written, of_instance, value: new.clone(), since, excused, is_put_back: false });
         self.undo_log.save(file, UndoRecord { service: service.clone(), instance, setting, value, trial }).await
     }
@@ -178,6 +186,11 @@ impl SettingCanary<'_> {
     }
 
     async fn accept(&self, trials: &[Undo]) -> Result<(), Halt> {
+        let unseen = self.unseen_hosts();
+        if let Some(watch) = self.watch.filter(|_| !trials.is_empty() && !unseen.is_empty()) {
+            watch.warn(format!("{} stays on trial until heartbeats from {} arrive", self.name(), named(unseen))).await;
+            return Ok(());
+        }
         for undo in trials.iter().rev() {
             self.site.act(ActionKind::Accept, self.undo_log.discard(undo)).await?;
         }

@@ -30,7 +30,7 @@ use super::report::{Cause, Event, EventKind, EventSubject, StepError};
 use crate::desired::{DesiredHost, Instance, Platform};
 use crate::host::{AwaitedWork, Connections, FailureKind, Host, LockGuard, ObservationRequest, Op, WorkLeft};
 use crate::inventory::{HostObservation, Inventory};
-use crate::model::{Digest, HostName, InstanceId, Name, OnFailure, RoleId, ServiceName};
+use crate::model::{Digest, HostName, InstanceId, Name, OnFailure, RoleId, ServiceName, named};
 use crate::plan::{MaintenancePlan, Plan, Step, rounds};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
@@ -44,9 +44,6 @@ const TRIES: u32 = 5;
 
 /// The first pause between two tries; it doubles.
 const PAUSE: Duration = Duration::from_millis(250);
-
-/// How many changes of a stale host are named.
-const NAMED: usize = 5;
 
 /// How long a failure and the outcome wait for a reader of events that does not read.
 const READER_WITHIN: Duration = Duration::from_secs(5);
@@ -276,8 +273,7 @@ impl<'a> Run<'a> {
             if changed.is_empty() {
                 return Ok(());
             }
-            let changes: Vec<&str> = changed.iter().take(NAMED).map(String::as_str).collect();
-            let why = format!("{name} has changed since the plan was made: {}", changes.join(", "));
+            let why = format!("{name} has changed since the plan was made: {}", named(&changed));
             Err(StepError::new(Cause::Stale(name.clone()), why))
         };
         cell.get_or_try_init(|| look).await.copied()

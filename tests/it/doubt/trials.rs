@@ -273,3 +273,31 @@ fn a_trial_does_not_block_the_other_steps_while_one_host_is_unreadable() {
         assert!(run.disturbed().contains(&id("forwarder", "node3")));
     });
 }
+
+#[test]
+fn another_value_does_not_end_a_trial_while_one_host_is_unreadable() {
+    paused(async {
+        let stops_app3 = |limit: &str| blocked(FlowCause::Setting(limit.into()), FlowPart::Host(host("app3")));
+        let cluster = lost_with_faults("small", stops_app3("small")).await;
+        cluster.set_faults(stops_app3("tiny"));
+        cluster.leave_unanswered([ReadTarget::Written(host("app3"))]);
+        assert_eq!(applied(&cluster, &with_limit("tiny")).await.exit_code(), 4);
+        cluster.leave_unanswered([]);
+        assert_eq!(applied(&cluster, &with_limit("tiny")).await.exit_code(), 4);
+        assert_eq!(cluster.setting(&queue(), &name("limit")), "large");
+    });
+}
+
+#[test]
+fn a_value_on_trial_reaches_no_other_instance_while_one_host_is_unreadable() {
+    paused(async {
+        let (cluster, platform) = (lost_after_write_on_node2().await, with_own_limits("small"));
+        cluster.set_faults(Faults::default());
+        cluster.leave_unanswered([ReadTarget::Written(host("app3"))]);
+        assert_eq!(applied(&cluster, &platform).await.exit_code(), 4);
+        assert_eq!(own_limits(&cluster), ["large", "small", "large"]);
+        cluster.leave_unanswered([]);
+        applied(&cluster, &platform).await.assert_done();
+        assert_eq!(left_to_do(&cluster, &platform).await, [""; 0]);
+    });
+}

@@ -60,6 +60,9 @@ impl FlowWatch<'_> {
             }
             Err(why) => notes.push(format!("their arrival can't be read: {why}")),
         }
+        // A count without some hosts does not show that a put-back has repaired the flow, so it closes no trial.
+        let counts_all_hosts = last.len() == self.flow.senders.len();
+        self.state().put_back.retain(|_| counts_all_hosts);
         let broken = self.state().broken_before();
         notes.extend((!broken.is_empty()).then(|| format!("before the run none arrived from {}", named(&broken))));
         let stopped = self.state().stopped.clone();

@@ -188,7 +188,7 @@ impl SettingCanary<'_> {
     async fn accept(&self, trials: &[Undo]) -> Result<(), Halt> {
         let unseen = self.unseen_hosts();
         if let Some(watch) = self.watch.filter(|_| !trials.is_empty() && !unseen.is_empty()) {
-            watch.warn(format!("{} stays on trial until heartbeats from {} arrive", self.name(), named(unseen))).await;
+            watch.warn(format!("the trial of {} waits for heartbeats from {}", self.name(), named(unseen))).await;
             return Ok(());
         }
         for undo in trials.iter().rev() {

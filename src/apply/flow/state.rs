@@ -26,7 +26,7 @@ pub(crate) struct FlowState {
     pub(super) may_await_carriers: bool,
     /// The services that were changed since the last check.
     pub(super) changed: BTreeSet<ServiceName>,
-    /// The trials of settings that were put back because heartbeats were missing.
+    /// The trials of settings that were put back because heartbeats were missing. A complete count closes them.
     pub(super) put_back: Vec<Undo>,
     /// A step that has not written its setting, and why. The run goes on with its repairs, and fails at its end.
     pub(super) withheld: Option<(StepId, String)>,

@@ -255,7 +255,7 @@ fn a_trial_waits_for_a_host_whose_shipper_is_stopped() {
             applied_with(&cluster, &platform, &options, &How::default()).await
         };
         ask_shipper(Request::Stop).await.assert_done();
-        assert!(applied(&cluster, &platform).await.warned().contains("stays on trial until heartbeats from app3"));
+        assert!(applied(&cluster, &platform).await.warned().contains("waits for heartbeats from app3"));
         assert_eq!(ask_shipper(Request::Start).await.exit_code(), 4);
         assert_eq!(applied(&cluster, &platform).await.exit_code(), 4);
         assert_eq!(cluster.setting(&queue(), &name("limit")), "large");
@@ -269,7 +269,7 @@ fn a_trial_does_not_block_the_other_steps_while_one_host_is_unreadable() {
         cluster.leave_unanswered([ReadTarget::Written(host("app3"))]);
         let platform = edited(&[("/* queue */", r#"limit "huge";"#), ("/* forwarder */", r#"word "b";"#)]);
         let run = applied(&cluster, &platform).await;
-        assert!(run.exit_code() == 4 && run.warned().contains("stays on trial"), "{:?}", run.end());
+        assert!(run.exit_code() == 4 && run.warned().contains("waits for heartbeats from app3"), "{:?}", run.end());
         assert!(run.disturbed().contains(&id("forwarder", "node3")));
     });
 }
@@ -299,5 +299,17 @@ fn a_value_on_trial_reaches_no_other_instance_while_one_host_is_unreadable() {
         cluster.leave_unanswered([]);
         applied(&cluster, &platform).await.assert_done();
         assert_eq!(left_to_do(&cluster, &platform).await, [""; 0]);
+    });
+}
+
+#[test]
+fn a_value_that_was_put_back_is_not_written_again_while_a_shipper_is_stopped() {
+    paused(async {
+        let (cluster, platform) = (lost_after_write("small").await, with_limit("small"));
+        let only = vec![Target::Instance(id("sender", "app3"))];
+        let stop = PlanOptions { request: Some(Request::Stop), only, ..PlanOptions::default() };
+        applied_with(&cluster, &platform, &stop, &How::default()).await.assert_done();
+        assert!(applied(&cluster, &platform).await.failure().then.contains("was put back"));
+        assert!(applied(&cluster, &platform).await.failure().why.contains("was not written"));
     });
 }

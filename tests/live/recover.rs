@@ -110,6 +110,11 @@ fn any_host_brings_everything_back() {
     let recovered = there("esplan recover /opt/es_cluster --out logs").expect(0);
     assert!(recovered.stdout.contains("word: the environment variable WORD"), "{}", recovered.text());
     assert!(recovered.stderr.contains("node3 did not say"), "{}", recovered.text());
+    // If node3 was the master, no setting can be read until the others have given it up. Elasticsearch 6 takes 90 seconds.
+    until("a cluster of two nodes", Duration::from_mins(3), || {
+        let health = look::http("GET", &lab.address(2), 9200, "/_cluster/health?wait_for_nodes=2&timeout=1s", None);
+        health.is_some_and(|(status, _)| status == 200)
+    });
     there("cd logs && esplan --without node3 --detailed-exitcode").expect(0);
     there("sed -i 's/databases 16/databases 17/' logs/cluster.kdl").expect(0);
     there("cd logs && esapply --yes --without node3 --waive max-unavailable='node3 is dead'").expect(0);

@@ -98,7 +98,10 @@ impl Host for SimHost {
         let mut world = self.cluster.world();
         let world = world.settled();
         let Some(process) = world.process(&instance.id) else {
-            return Ok(ProcessState::Down { gave_up: false, why: "stopped".to_owned() });
+            // A supervisor starts a process again that has died, and none that was stopped.
+            let simulated = world.hosts.get(&self.name).and_then(|host| host.instances.get(instance.id.role.as_str()));
+            let gave_up = simulated.is_none_or(|simulated| simulated.dead.is_none());
+            return Ok(ProcessState::Down { gave_up, why: "stopped".to_owned() });
         };
         let age = process.started.elapsed();
         let start_time = u64::from(process.pid) * 1000;

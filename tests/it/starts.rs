@@ -311,6 +311,58 @@ fn a_process_that_the_supervisor_starts_before_the_switch_is_not_taken_for_the_c
     });
 }
 
+/// A healthy platform whose first role has a previous generation.
+async fn changed_once() -> (SimCluster, Platform) {
+    let (cluster, _) = converged(&two_tiers(), Behaviour::default(), 1).await;
+    let platform = declare(&two_tiers().changed(Change::Conf(0, 0)));
+    cluster.declare(&platform);
+    converge(&cluster, &platform, &How::default()).await.assert_done();
+    (cluster, platform)
+}
+
+fn instance_with_previous_generation(platform: &Platform) -> &Instance {
+    let before = declare(&two_tiers());
+    let has_changed = |one: &&Instance| before.declared[&one.id].content_generation != one.content_generation;
+    platform.declared.values().find(has_changed).expect("a changed instance")
+}
+
+/// A lost run has sent the signal. The plan sees a process that is not ready, and so only waits for it.
+#[test]
+fn an_instance_that_was_still_stopping_is_started_by_a_new_plan() {
+    paused(async {
+        let (cluster, platform) = changed_once().await;
+        let (id, how) = (&instance_with_previous_generation(&platform).id, How::default());
+        cluster.by_hand(&id.host, |machine| {
+            let process = machine.instances.get_mut(id.role.as_str()).and_then(|one| one.process.as_mut());
+            process.expect("a process").ends = Some(tokio::time::Instant::now() + Duration::from_secs(40));
+        });
+        let waited = converge(&cluster, &platform, &how).await;
+        assert_eq!(*waited.end(), RunEnd::Stale { why: format!("{id} has stopped since the plan was made") });
+        converge(&cluster, &platform, &how).await.assert_done();
+        assert!(cluster.ready().contains(id));
+    });
+}
+
+/// Its previous generation may be months old, or before a point of no return that the others have passed.
+#[test]
+fn an_instance_that_fails_without_a_change_keeps_its_generation() {
+    for is_down in [false, true] {
+        paused(async {
+            let (cluster, platform) = changed_once().await;
+            let Instance { id, content_generation, .. } = instance_with_previous_generation(&platform);
+            if is_down {
+                cluster.kill(id);
+            }
+            let bad = [(*content_generation, GenerationFault::NeverReady)].into();
+            with_faults(&cluster, Faults { bad, ..Faults::default() });
+            let applied = converge(&cluster, &platform, &How::default()).await;
+            assert!(matches!(applied.end(), RunEnd::Failed { .. }), "{}", applied.report());
+            let left = &cluster.machine(&id.host).expect("a host").instances[id.role.as_str()];
+            assert_eq!((left.current, &left.held), (Some(*content_generation), &None), "{}", applied.report());
+        });
+    }
+}
+
 #[test]
 fn the_first_interrupt_ends_the_wait_for_a_service_that_does_not_come_up() {
     for fault in [GenerationFault::NeverReady, GenerationFault::Ails] {

@@ -19,7 +19,11 @@ impl InstanceRoll<'_> {
         } else if self.may_leave_unready() {
             wait.ends = EarlyEnd::AtInterrupt;
         }
-        self.run.wait(&wait, &self.run.serves_current_generation(id)).await
+        let ready = self.run.wait(&wait, &self.run.serves_current_generation(id)).await;
+        if self.roll.only_waits() && ready.as_ref().is_err_and(|trouble| trouble.cause == Cause::Gate) {
+            self.require_none_stopped(std::slice::from_ref(id)).await?;
+        }
+        ready
     }
 
     pub(super) async fn await_healthy(&self, within: Duration) -> Result<(), StepError> {

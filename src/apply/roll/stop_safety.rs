@@ -36,24 +36,20 @@ impl InstanceRoll<'_> {
             && !self.roll.has(|action| matches!(action, Action::CheckSafe | Action::AwaitHealthy { .. }))
     }
 
-    /// A member that the plan expects up, and that its supervisor will not start again. An instance that a lost run was
-    /// stopping may still have served when it was observed. Once this run has changed the service, the change may be the
-    /// cause, and must not spread by a new plan.
-    pub(super) async fn member_stopped_since_the_plan(&self) -> Option<&InstanceId> {
+    /// The plan is stale if one of these members is down for good: a lost run may have been stopping it when it was
+    /// observed. Once this run has changed one of them, the change may be the cause, and must not spread by a new plan.
+    pub(super) async fn require_none_stopped(&self, members: &[InstanceId]) -> Result<(), StepError> {
         let run = self.run;
-        let is_changed = |id: &InstanceId| {
-            let state = run.state();
-            state.started.contains(id) || state.disturbed.contains(id)
-        };
-        if !matches!(self.step.wave, Some(Wave::Canary | Wave::Rest)) || self.roll.members.iter().any(is_changed) {
-            return None;
+        if members.iter().any(|id| run.state().started.contains(id) || run.state().disturbed.contains(id)) {
+            return Ok(());
         }
-        let stopped = self.roll.members.iter().map(|id| async move {
+        let stopped = members.iter().map(|id| async move {
             let instance = run.platform.declared.get(id)?;
             let state = run.host(&id.host).ok()?.process_state(instance).await.ok()?;
             matches!(state, ProcessState::Down { gave_up: true, .. }).then_some(id)
         });
-        join_all(stopped).await.into_iter().flatten().next()
+        let Some(id) = join_all(stopped).await.into_iter().flatten().next() else { return Ok(()) };
+        Err(StepError::new(Cause::Stale(id.host.clone()), format!("{id} has stopped since the plan was made")))
     }
 
     async fn may_stop(&self) -> Result<(), Verdict> {

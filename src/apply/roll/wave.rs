@@ -8,7 +8,7 @@ use crate::desired::Instance;
 use crate::host::{AwaitedWork, HookTime};
 use crate::inventory::Verdict;
 use crate::model::InstanceId;
-use crate::plan::{Action, ActionKind};
+use crate::plan::{Action, ActionKind, Wave};
 use futures::future::join_all;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -89,10 +89,9 @@ impl<'w> RollWave<'w> {
         let check = async || {
             let judged = judge().await;
             if let (Err(_), Some(first)) = (&judged, self.rolls.first())
-                && let Some(id) = first.member_stopped_since_the_plan().await
+                && matches!(first.step.wave, Some(Wave::Canary | Wave::Rest))
             {
-                let why = format!("{id} has stopped since the plan was made");
-                return Err(StepError::new(Cause::Stale(id.host.clone()), why).into());
+                first.require_none_stopped(&first.roll.members).await?;
             }
             Ok(judged?)
         };

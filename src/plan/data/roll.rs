@@ -22,6 +22,11 @@ pub struct Roll {
 }
 
 impl Roll {
+    /// Whether it leaves the instance as it is, also after a failed gate.
+    pub fn only_waits(&self) -> bool {
+        !self.has(|action| action.disturbs() || matches!(action, Action::MaskUnit { .. })) && self.rollback.is_none()
+    }
+
     /// Whether it has such an action.
     pub fn has(&self, is_wanted: fn(&Action) -> bool) -> bool {
         self.actions.iter().any(is_wanted)

@@ -23,7 +23,6 @@ pub(in crate::plan) fn add(input: &PlanInput<'_>, facts: &mut Facts<'_>) {
         InstanceState::Up | InstanceState::Unanswered if reloads(facts.declared, &difference) => ChangeLevel::Reload,
         InstanceState::Up | InstanceState::NotReady | InstanceState::Unanswered => ChangeLevel::Restart,
     };
-    facts.keeps_generation = !facts.switch && !facts.on_trial() && facts.level <= ChangeLevel::Wait;
     facts.level = facts.level.max(level);
     if difference.is_in_use {
         facts.reasons.extend(reasons(&difference));

@@ -72,7 +72,6 @@ fn facts<'a>(input: &PlanInput<'a>, declared: &'a Instance, changes: &[&Change],
         by_command: false,
         crosses: round.crosses(&declared.id),
         tls: None,
-        keeps_generation: false,
         reloads_files: false,
     };
     if facts.state == InstanceState::Unseen || (hold.is_some() && rolls_back_to.is_none()) {

@@ -111,8 +111,6 @@ pub(in crate::plan) struct Facts<'a> {
     pub(in crate::plan) crosses: bool,
     /// The work on its certificate and its CAs.
     pub(in crate::plan) tls: Option<TlsDifference>,
-    /// Whether it only changes for that work, so that its generation is not the cause of a failure.
-    pub(in crate::plan) keeps_generation: bool,
     /// Whether files of its generation need the reload of its process.
     pub(in crate::plan) reloads_files: bool,
 }
@@ -125,6 +123,12 @@ impl Facts<'_> {
     /// Whether an interrupted run had switched it, and had not seen it healthy.
     pub(in crate::plan) fn on_trial(&self) -> bool {
         self.observed.is_some_and(|observed| observed.on_trial)
+    }
+
+    /// Whether it gets another generation, or has one on trial. Only then is a failure a reason to go back. The generation
+    /// before an accepted one may be months old, or before a point of no return that other instances have passed.
+    pub(in crate::plan) fn tries_generation(&self) -> bool {
+        self.on_trial() || (self.switch && self.observed.and_then(|observed| observed.current) != Some(self.target))
     }
 
     pub(in crate::plan) fn running(&self) -> Option<&Running> {

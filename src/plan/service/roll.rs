@@ -106,8 +106,7 @@ pub(in crate::plan) fn start_only(facts: &Facts<'_>, members: Members, manner: R
 
 fn rollback(facts: &Facts<'_>, manner: RollOptions) -> Option<Digest> {
     let is_gated = !matches!(facts.level, ChangeLevel::Nothing | ChangeLevel::Place);
-    // A restart by a command changes no generation, and neither does an instance that keeps one that works.
-    let changes_generation = facts.is_free() && !facts.by_command && !facts.keeps_generation;
+    let changes_generation = facts.is_free() && !facts.by_command && facts.tries_generation();
     let can_return = !manner.no_rollback && !facts.no_return();
     facts.rollback().filter(|_| is_gated && changes_generation && can_return)
 }

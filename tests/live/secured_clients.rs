@@ -92,8 +92,10 @@ fn a_lifecycle_policy_reaches_the_service(lab: &Lab) {
     fs::write(lab.controller.join("logs.json"), r#"{"default_state": "hot", "states": [{"name": "hot"}]}"#)
         .expect("a policy");
     lab.edit("heap \"320m\"", "lifecycle \"logs.json\"; heap \"320m\"");
-    let refused = lab.esapply(&[]).text();
-    assert!(refused.contains("no handler found for uri [/_plugins/_ism/policies/logs]"), "{refused}");
+    let refused = lab.esapply(&[]).expect(7).text();
+    assert!(refused.contains("refused: setting-unread; nothing was changed"), "{refused}");
+    let failed = lab.esapply(&["--waive", "setting-unread=the plugin is missing"]).text();
+    assert!(failed.contains("no handler found for uri [/_plugins/_ism/policies/logs]"), "{failed}");
 }
 
 /// Kills the supervisor of a host, its scheduler and its node.

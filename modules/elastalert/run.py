@@ -19,8 +19,8 @@ sys.dont_write_bytecode = True
 from http_client import Access, Client, Endpoint  # noqa: E402
 
 SETTINGS = json.loads(Path(__file__).with_name("run.json").read_text(encoding="utf-8"))
-# The time of its start: what the process before it has run says nothing of this one.
-SINCE = Path(SETTINGS["since"])
+# The launcher writes this record before Python starts. Runs from before that time are those of the previous process.
+PROCESS = Path(SETTINGS["process"])
 # The copies of a shard refresh at different times. With a preference, every search goes to the same copy.
 SEARCH = "_search?ignore_unavailable=true&preference=es_cluster"
 ABSENT = ("aws_requests_auth", "boto3", "exotel", "jira", "jsonpointer", "pyzabbix", "stomp", "tencentcloud", "twilio", "zabbix_utils")
@@ -81,7 +81,11 @@ def access(config):
 
 
 def fresh(config, index, age):
-    oldest = max(time.time() - int(age), int(SINCE.read_text()) if SINCE.exists() else 0)
+    try:
+        oldest = max(time.time() - int(age), PROCESS.stat().st_mtime)
+    except FileNotFoundError:
+        print("it was not started")
+        return 1
     query = {
         "size": 0,
         "query": {"range": {"@timestamp": {"gte": int(oldest * 1000), "format": "epoch_millis"}}},
@@ -103,7 +107,6 @@ def fresh(config, index, age):
 
 def run(config, index, level):
     prepare()
-    SINCE.write_text(str(int(time.time())))
     if SETTINGS["assumed_version"]:
         import elastalert.util
 

@@ -108,24 +108,52 @@ class Programs(unittest.TestCase):
         said = f"127.0.0.1:{service.port} rejects the user me or its password: missing authentication credentials\n"
         self.assertEqual(self.run_program("curator/indices.py", "close"), (1, said))
 
-    def test_the_probe_of_elastalert_needs_no_package_of_the_host_and_writes_nothing(self):
-        service = self.start("127.0.0.1")
-        found = {"hits": {"total": {"value": 1}}, "aggregations": {"last": {"value": 86400000}}}
-        service.prepared["/own_status,own/_search"] = found
+    def install_elastalert(self, service):
+        """Writes the files of an instance that has just started, and returns its configuration."""
         software = self.folder / "software"
         software.mkdir()
         # A stand-in for ElastAlert's own PyYAML: JSON is YAML.
         (software / "yaml.py").write_text("from json import loads as safe_load")
-        (self.folder / "run.json").write_text(json.dumps({"software": str(software), "since": "since"}))
+        (self.folder / "run.json").write_text(json.dumps({"software": str(software), "process": "own.proc"}))
+        (self.folder / "own.proc").touch()
         config = {"es_hosts": [f"127.0.0.1:{service.port}"], "ca_certs": service.own.file}
         config.update(es_username="me", es_password="my password", use_ssl=True)
         (self.folder / "config.yaml").write_text(json.dumps(config))
-        probe = ("elastalert/run.py", "--fresh", "config.yaml", "own", "60")
-        self.assertEqual(self.run_program(*probe), (0, "rules ran at 1970-01-02T00:00:00Z\n"))
+        return config
+
+    def probe_elastalert(self):
+        return self.run_program("elastalert/run.py", "--fresh", "config.yaml", "own", "3600")
+
+    def test_the_probe_of_elastalert_needs_no_package_of_the_host_and_writes_nothing(self):
+        service = self.start("127.0.0.1")
+        found = {"hits": {"total": {"value": 1}}, "aggregations": {"last": {"value": 86400000}}}
+        service.prepared["/own_status,own/_search"] = found
+        config = self.install_elastalert(service)
+        self.assertEqual(self.probe_elastalert(), (0, "rules ran at 1970-01-02T00:00:00Z\n"))
         self.assertEqual(list(self.folder.rglob("__pycache__")), [])
         (self.folder / "config.yaml").write_text(json.dumps({**config, "use_ssl": False}))
         said = f"127.0.0.1:{service.port} speaks TLS, and is declared without it\n"
-        self.assertEqual(self.run_program(*probe), (1, said))
+        self.assertEqual(self.probe_elastalert(), (1, said))
+
+    def test_a_run_of_the_previous_elastalert_does_not_count_for_one_that_is_still_loading(self):
+        service = self.start("127.0.0.1")
+        self.install_elastalert(service)
+        record = self.folder / "own.proc"
+        started = record.stat().st_mtime * 1000
+
+        def probe_after_run_at(millis):
+            def search(_method, _url, body):
+                return {"hits": {"total": int(millis >= body["query"]["range"]["@timestamp"]["gte"])}}
+
+            service.ask = search
+            return self.probe_elastalert()
+
+        status, said = probe_after_run_at(started - 10)
+        self.assertEqual(status, 1, said)
+        self.assertIn("no rule was run", said)
+        self.assertEqual(probe_after_run_at(started + 10)[0], 0)
+        record.unlink()
+        self.assertEqual(probe_after_run_at(started + 10), (1, "it was not started\n"))
 
     def test_the_status_of_elastalert_server_finds_the_rules_that_ran(self):
         service, server = self.start(), SearchService()

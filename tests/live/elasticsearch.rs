@@ -92,6 +92,12 @@ fn lifecycle_policies_are_written_and_restored() {
     lab.esapply(&[]).expect(0);
     assert_eq!(kept(), policy("7d")["policy"]);
     lab.esplan(&["--detailed-exitcode"]).expect(0);
+
+    lab.edit(" lifecycle \"policies/\";", "");
+    lab.esapply(&[]).expect(0);
+    assert_eq!(kept(), policy("7d")["policy"], "indices may still need the policy");
+    lab.run("esapply", &["reload", "elasticsearch", "--yes"]).expect(0);
+    lab.esplan(&["--detailed-exitcode"]).expect(0);
 }
 
 #[test]

@@ -87,15 +87,15 @@ fn elastalert_alerts(lab: &Lab) {
     until("the alert", PATIENCE, || fs::read_to_string(&console).unwrap_or_default().contains("Alert for boom"));
 }
 
-/// No registry has the plugin for policies. So this only shows that the request passes TLS and the login.
+/// No registry has the plugin for policies. So this only shows that the request passes TLS and the login, and that the
+/// canary returns to a generation without policies.
 fn a_lifecycle_policy_reaches_the_service(lab: &Lab) {
     fs::write(lab.controller.join("logs.json"), r#"{"default_state": "hot", "states": [{"name": "hot"}]}"#)
         .expect("a policy");
     lab.edit("heap \"320m\"", "lifecycle \"logs.json\"; heap \"320m\"");
-    let refused = lab.esapply(&[]).expect(7).text();
-    assert!(refused.contains("refused: setting-unread; nothing was changed"), "{refused}");
-    let failed = lab.esapply(&["--waive", "setting-unread=the plugin is missing"]).text();
+    let failed = lab.esapply(&["--waive", "setting-unread=the plugin is missing"]).expect(4).text();
     assert!(failed.contains("no handler found for uri [/_plugins/_ism/policies/logs]"), "{failed}");
+    assert!(failed.contains("roll back: reload: done"), "{failed}");
 }
 
 /// Kills the supervisor of a host, its scheduler and its node.

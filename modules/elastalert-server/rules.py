@@ -54,7 +54,7 @@ class Server:
         """Names of the rules that have run lately, by the records of ElastAlert."""
         # What the process before this one has run says nothing of this one.
         started = Path(self.about["since"])
-        oldest = max(time.time() - int(self.about["fresh"]), int(started.read_text()) if started.exists() else 0)
+        oldest = max(time.time() - int(self.about["fresh"]), started.stat().st_mtime if started.exists() else 0)
         since = {"range": {"@timestamp": {"gte": int(oldest * 1000), "format": "epoch_millis"}}}
         query = {"size": 0, "query": since}
         path = "/{0}_status,{0}/{1}".format(self.about["index"], SEARCH)

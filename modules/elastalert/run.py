@@ -84,7 +84,7 @@ def fresh(config, index, age):
     try:
         oldest = max(time.time() - int(age), PROCESS.stat().st_mtime)
     except FileNotFoundError:
-        print("it was not started")
+        print("it does not run")
         return 1
     query = {
         "size": 0,

@@ -5,6 +5,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import time
 import unittest
 from pathlib import Path
 from urllib.parse import parse_qs, urlsplit
@@ -153,7 +154,7 @@ class Programs(unittest.TestCase):
         self.assertIn("no rule was run", said)
         self.assertEqual(probe_after_run_at(started + 10)[0], 0)
         record.unlink()
-        self.assertEqual(probe_after_run_at(started + 10), (1, "it was not started\n"))
+        self.assertEqual(probe_after_run_at(started + 10), (1, "it does not run\n"))
 
     def test_the_status_of_elastalert_server_finds_the_rules_that_ran(self):
         service, server = self.start(), SearchService()
@@ -169,6 +170,13 @@ class Programs(unittest.TestCase):
         self.assertEqual(status, 0, said)
         late = [problem for problem in json.loads(said)["problems"] if "has not run" in problem]
         self.assertEqual(late, ["idle has not run in the last 60 s"])
+
+        since = self.folder / "since"
+        since.write_text(str(int(time.time())))
+        ranges = []
+        service.ask = lambda method, url, body: ranges.append(body["query"]["range"]["@timestamp"]) or {}
+        self.run_program("elastalert-server/rules.py", "status", ".")
+        self.assertEqual(ranges[0]["gte"], int(since.stat().st_mtime * 1000), "an earlier run in that second counts")
 
 
 if __name__ == "__main__":

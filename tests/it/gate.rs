@@ -1,9 +1,9 @@
-//! `esplan --detailed-exitcode` as a gate: it gives 0 exactly when an apply would write nothing.
+//! `esplan --detailed-exitcode` as a gate: it gives 0 exactly when an apply would write nothing, and wait for no instance.
 
 use crate::platform::drive::{self, How, apply_plan, converge, observe, paused, plan_of, state};
 use crate::platform::spec::{Change, Drift, Spec, changes, drift, spec};
 use crate::random::cases;
-use es_cluster::plan::Outcome;
+use es_cluster::plan::{Action, Outcome, Plan, StepKind};
 use es_cluster::sim::{Behaviour, Effect};
 use proptest::prelude::*;
 
@@ -21,6 +21,15 @@ fn writes(effect: &Effect) -> bool {
     !matches!(effect, Effect::Locked { .. })
 }
 
+fn only_waits(plan: &Plan) -> bool {
+    plan.steps.iter().all(|step| match &step.kind {
+        StepKind::Roll(roll) => {
+            roll.actions.iter().all(|action| matches!(action, Action::AwaitReady { .. } | Action::AwaitHealthy { .. }))
+        }
+        other => matches!(other, StepKind::Gate { .. }),
+    })
+}
+
 async fn gate_tells_what_an_apply_does(spec: &Spec, changes: &[Change], drift: &[Drift], seed: u64) {
     let (cluster, _) = drive::converged(spec, Behaviour::default(), seed).await;
     let declared = changes.iter().fold(spec.clone(), |spec, change| spec.changed(*change));
@@ -30,6 +39,7 @@ async fn gate_tells_what_an_apply_does(spec: &Spec, changes: &[Change], drift: &
         drive::drift(&cluster, &platform, *drift);
     }
     cluster.declare(&platform);
+    let all_serve = cluster.ready().len() == platform.declared.len();
     let inventory = observe(&cluster, &platform).await;
     let (plan, _) = plan_of(&platform, &inventory);
     let before = state(&cluster, &platform);
@@ -38,6 +48,8 @@ async fn gate_tells_what_an_apply_does(spec: &Spec, changes: &[Change], drift: &
     let applied = converge(&applied_to, &platform, &How::default()).await;
     let written: Vec<_> = applied.trace.iter().map(|traced| &traced.effect).filter(|effect| writes(effect)).collect();
     match outcome {
+        // After a reboot, instances start by themselves.
+        Outcome::Changes if only_waits(&plan) => assert!(!all_serve, "exit 2, and there is nothing to wait for"),
         Outcome::Changes => assert!(!written.is_empty(), "exit 2, and nothing was written\n{}", applied.report()),
         Outcome::Nothing => {
             assert!(written.is_empty(), "exit 0, and this was written: {written:#?}");
@@ -55,7 +67,7 @@ async fn gate_tells_what_an_apply_does(spec: &Spec, changes: &[Change], drift: &
 proptest! {
     #![proptest_config(cases(200))]
 
-    /// The exit code is 0 exactly when an apply writes nothing. A refused plan writes nothing either.
+    /// The exit code is 0 exactly when an apply has nothing to write or wait for. A refused plan writes nothing either.
     #[test]
     fn exit_code_0_means_that_an_apply_writes_nothing(spec in spec(), (changes, drift) in history(), seed in any::<u64>()) {
         paused(gate_tells_what_an_apply_does(&spec, &changes, &drift, seed));

@@ -39,8 +39,10 @@ async fn gate_tells_what_an_apply_does(spec: &Spec, changes: &[Change], drift: &
         drive::drift(&cluster, &platform, *drift);
     }
     cluster.declare(&platform);
-    let all_serve = cluster.ready().len() == platform.declared.len();
+    let all_serve = || platform.declared.keys().all(|id| cluster.ready().contains(id));
+    let served_before = all_serve();
     let inventory = observe(&cluster, &platform).await;
+    let served_after = all_serve();
     let (plan, _) = plan_of(&platform, &inventory);
     let before = state(&cluster, &platform);
     let outcome = plan.outcome();
@@ -49,9 +51,10 @@ async fn gate_tells_what_an_apply_does(spec: &Spec, changes: &[Change], drift: &
     let written: Vec<_> = applied.trace.iter().map(|traced| &traced.effect).filter(|effect| writes(effect)).collect();
     match outcome {
         // After a reboot, instances start by themselves.
-        Outcome::Changes if only_waits(&plan) => assert!(!all_serve, "exit 2, and there is nothing to wait for"),
+        Outcome::Changes if only_waits(&plan) => assert!(!served_before, "exit 2, and there is nothing to wait for"),
         Outcome::Changes => assert!(!written.is_empty(), "exit 2, and nothing was written\n{}", applied.report()),
         Outcome::Nothing => {
+            assert!(served_after, "exit 0, and an instance does not serve");
             assert!(written.is_empty(), "exit 0, and this was written: {written:#?}");
             assert_eq!(drive::differences(&before, &state(&applied_to, &platform)), [""; 0]);
             // Applying the empty plan itself writes nothing either.

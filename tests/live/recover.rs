@@ -89,6 +89,14 @@ fn install(machines: &Machines, host: &str) {
     }
 }
 
+/// The number of the host that has the elected master of Elasticsearch. Losing it forces an election.
+fn host_of_master(lab: &Lab) -> u8 {
+    let master = look::json(&lab.address(1), 9200, "/_cat/master?format=json");
+    (1..=3)
+        .find(|&host| master[0]["ip"] == lab.address(host))
+        .unwrap_or_else(|| panic!("no host has the master: {master}"))
+}
+
 #[test]
 #[ignore = "accept tier"]
 fn any_host_brings_everything_back() {
@@ -104,34 +112,46 @@ fn any_host_brings_everything_back() {
     // The second operator has a copy of the folder; the first one loses everything.
     let copy = lab.controller.with_file_name("copy");
     fs::rename(&lab.controller, &copy).expect("moved");
-    machines.make("kill", "node3");
-    install(machines, "node2");
-    let there = |script: &str| operator.on(machines, "node2", script);
+    let master = host_of_master(&lab);
+    let other = master % 3 + 1;
+    let (dead, survivor) = (format!("node{master}"), format!("node{other}"));
+    install(machines, &survivor);
+    machines.make("kill", &dead);
+    let there = |script: &str| operator.on(machines, &survivor, script);
     let recovered = there("esplan recover /opt/es_cluster --out logs").expect(0);
     assert!(recovered.stdout.contains("word: the environment variable WORD"), "{}", recovered.text());
-    assert!(recovered.stderr.contains("node3 did not say"), "{}", recovered.text());
-    // If node3 was the master, no setting can be read until the others have given it up. Elasticsearch 6 takes 90 seconds.
-    until("a cluster of two nodes", Duration::from_mins(3), || {
-        let health = look::http("GET", &lab.address(2), 9200, "/_cluster/health?wait_for_nodes=2&timeout=1s", None);
-        health.is_some_and(|(status, _)| status == 200)
+    assert!(recovered.stderr.contains(&format!("{dead} did not say")), "{}", recovered.text());
+    // No setting can be read without a master. Elasticsearch 6 pings the dead one for 90 seconds, and the new one then waits 30
+    // seconds for it to accept the state of the cluster.
+    let plan = || there(&format!("cd logs && esplan --without {dead} --detailed-exitcode"));
+    let lacks_a_master = |plan: &Ran| plan.code == 7 && plan.text().contains("setting-unread");
+    let mut latest = plan();
+    assert!(lacks_a_master(&latest), "{}", latest.text());
+    until("a new master", Duration::from_mins(5), || {
+        latest = plan();
+        !lacks_a_master(&latest)
     });
-    there("cd logs && esplan --without node3 --detailed-exitcode").expect(0);
+    latest.expect(0);
     there("sed -i 's/databases 16/databases 17/' logs/cluster.kdl").expect(0);
-    there("cd logs && esapply --yes --without node3 --waive max-unavailable='node3 is dead'").expect(0);
+    there(&format!("cd logs && esapply --yes --without {dead} --waive max-unavailable='{dead} is dead'")).expect(0);
 
     // A new machine has the name and the address of the dead one, and an empty disk.
-    fs::remove_dir_all(machines.folder.join("hosts/node3/opt/es_cluster")).expect("an empty disk");
-    machines.make("boot", "node3");
+    fs::remove_dir_all(machines.folder.join(format!("hosts/{dead}/opt/es_cluster"))).expect("an empty disk");
+    machines.make("boot", &dead);
     let whole = there("cd logs && esapply --yes").expect(0);
     println!("{}", whole.stderr);
     there("cd logs && esplan --detailed-exitcode && esplan status").expect(0);
-    let health = look::json(&lab.address(3), 9200, "/_cluster/health");
+    let health = look::json(&lab.address(master), 9200, "/_cluster/health");
     assert_eq!((&health["status"], &health["number_of_nodes"]), (&"green".into(), &3.into()), "{health}");
 
     // The copy has the state before: it would take back what was changed since.
     fs::rename(&copy, &lab.controller).expect("moved");
     let refused = here("esapply", &["--yes"]).expect(7);
-    assert!(refused.text().contains("(outdated)") && refused.text().contains("root@node2"), "{}", refused.text());
+    assert!(
+        refused.text().contains("(outdated)") && refused.text().contains(&format!("root@{survivor}")),
+        "{}",
+        refused.text()
+    );
 
     let places = secrets::places(&lab, WORD);
     assert!(places.len() >= 3, "each Redis server has it: {places:?}");

@@ -138,6 +138,7 @@ fn no_run_is_doubled_or_lost_in_silence_while_processes_are_killed() {
     let mut seen: BTreeMap<String, Value> = BTreeMap::new();
     let mut counted: BTreeMap<String, u64> = BTreeMap::new();
     let mut killed = [0, 0];
+    let mut ran_before_last_read = Vec::new();
     until("all times", Duration::from_mins(10), || {
         let now = begin.elapsed();
         let ends = now > Duration::from_secs(TIMES * INTERVAL);
@@ -156,6 +157,8 @@ fn no_run_is_doubled_or_lost_in_silence_while_processes_are_killed() {
                 next_node = now + Duration::from_secs(25 + draw.below(20));
             }
         }
+        // The job goes on, and a read of the record can only know the runs before it.
+        ran_before_last_read = times(&runs);
         let known = known_runs(&lab);
         for (number, run) in known.iter().enumerate() {
             match run["due"].as_str() {
@@ -182,7 +185,7 @@ fn no_run_is_doubled_or_lost_in_silence_while_processes_are_killed() {
     );
     assert!(killed[0] > 20 && killed[1] > 3, "{killed:?}");
     assert_once(&times(&runs));
-    for time in times(&runs) {
+    for time in ran_before_last_read {
         assert!(seen.get(&time).is_some_and(|run| run["token"].is_string()), "the run for {time} is in no record");
     }
     let number = |due: &String| humantime::parse_rfc3339(due).expect("a time").duration_since(std::time::UNIX_EPOCH);

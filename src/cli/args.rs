@@ -14,9 +14,9 @@ use std::path::PathBuf;
 #[derive(Debug, Parser)]
 #[command(name = "esplan", version)]
 #[command(after_help = "\
-Exit codes: 0 nothing to do (or shown), 1 error, 2 there are changes (with --detailed-exitcode), 3 a host or a setting
-could not be observed, 4 unhealthy (status), a gate does not hold (gates) or a failed change is held (with
---detailed-exitcode), 7 refused by a safety rule.
+Exit codes: 0 nothing to do (or shown), 1 error, 2 there are changes or an instance is not ready (with
+--detailed-exitcode), 3 a host or a setting could not be observed, 4 unhealthy (status), a gate does not hold (gates) or
+a failed change is held (with --detailed-exitcode), 7 refused by a safety rule.
 
 Examples:
   esplan                               show the differences and the plan
@@ -33,7 +33,7 @@ pub struct Esplan {
     /// Flags of the plan.
     #[command(flatten)]
     pub plan: PlanFlags,
-    /// Exit with 2 when there are changes, and with 4 when only a failed change is left.
+    /// Exit with 2 when there are changes or an instance is not ready, and with 4 when only a failed change is left.
     #[arg(long)]
     pub detailed_exitcode: bool,
     /// How to print the plan.

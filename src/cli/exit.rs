@@ -9,7 +9,7 @@ pub enum Exit {
     Done,
     /// An error, wrong usage, or 'no' at the prompt.
     Error,
-    /// There are changes (`--detailed-exitcode`).
+    /// There are changes, or an instance is not ready (`--detailed-exitcode`).
     Changes,
     /// A host could not be reached or observed, or a setting could not be read (`--detailed-exitcode`).
     Unobserved,

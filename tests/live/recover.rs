@@ -121,8 +121,8 @@ fn any_host_brings_everything_back() {
     let recovered = there("esplan recover /opt/es_cluster --out logs").expect(0);
     assert!(recovered.stdout.contains("word: the environment variable WORD"), "{}", recovered.text());
     assert!(recovered.stderr.contains(&format!("{dead} did not say")), "{}", recovered.text());
-    // No setting can be read without a master. Elasticsearch 6 pings the dead one for 90 seconds, and the new one then waits 30
-    // seconds for it to accept the state of the cluster.
+    // No cluster setting can be read without a master. Elasticsearch 6 pings the dead one for 90 seconds, and the new one then
+    // waits 30 seconds for it to accept the state of the cluster. The first plan has to end within that time.
     let plan = || there(&format!("cd logs && esplan --without {dead} --detailed-exitcode"));
     let lacks_a_master = |plan: &Ran| plan.code == 7 && plan.text().contains("setting-unread");
     let mut latest = plan();

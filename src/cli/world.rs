@@ -44,6 +44,7 @@ impl LiveConnections {
         let mut ssh_hosts: Option<SshHosts> = None;
         let mut ssh_transports = BTreeMap::new();
         let mut courier = Courier::default();
+        let mut roles = roles_by_host(platform);
         for (name, host) in platform.hosts.iter().filter(|(_, host)| host.transport == TransportKind::Ssh) {
             let ssh_hosts = match &mut ssh_hosts {
                 Some(ssh_hosts) => ssh_hosts,
@@ -53,7 +54,7 @@ impl LiveConnections {
                 ssh_hosts.host(name.as_str(), &host.address, &host.ssh).map_err(|error| unusable(&error))?;
             let transport = Arc::new(transport);
             if host.ssh.pass_on != Some(false) {
-                courier.add(name.clone(), Arc::clone(&transport), &host.prefix);
+                courier.add(name.clone(), Arc::clone(&transport), &host.prefix, roles.remove(name).unwrap_or_default());
             }
             ssh_transports.insert(name, transport);
         }
@@ -85,6 +86,17 @@ impl LiveConnections {
     pub(crate) fn probe_instances_of(&mut self, platform: &Platform) {
         self.services = services(platform, &self.tunnels);
     }
+}
+
+/// The declared roles of each host, also those that have only jobs.
+fn roles_by_host(platform: &Platform) -> BTreeMap<&HostName, BTreeSet<String>> {
+    let of_instances = platform.declared.keys().map(|id| (&id.host, &id.role));
+    let of_jobs = platform.jobs.iter().map(|job| (&job.host, &job.role));
+    let mut roles: BTreeMap<&HostName, BTreeSet<String>> = BTreeMap::new();
+    for (host, role) in of_instances.chain(of_jobs) {
+        roles.entry(host).or_default().insert(role.to_string());
+    }
+    roles
 }
 
 /// The controller's cache of artifacts.

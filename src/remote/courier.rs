@@ -1,13 +1,18 @@
 //! Brings artifacts to the hosts of a run: from another host if possible, else from this machine.
+//!
+//! A sender logs in to its receiver as the operator, and SSH lets it choose the command. So only hosts with the same roles send
+//! to each other: they hold the same secrets already.
 
+use super::download::download;
 use super::spread::{Sender, Spread};
 use super::ssh::Passed;
-use super::{FileUpload, Ssh, Transport, TransportError};
+use super::{ByteSource, FileUpload, Ssh, Transport, TransportError};
 use crate::inventory::HostObservation;
 use crate::model::{Bundle, Digest, HostName};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
+use tempfile::TempPath;
 
 /// Finds bundles on the controller.
 pub trait BundleSource: Send + Sync + 'static {
@@ -33,6 +38,8 @@ struct Peer {
     ssh: Arc<Ssh>,
     /// Absolute path of its `install/`.
     folder: String,
+    /// Its declared roles.
+    roles: BTreeSet<String>,
 }
 
 /// Brings artifacts to hosts. All hosts of a run share it.
@@ -41,20 +48,23 @@ pub struct Courier {
     spread: Spread,
     peers: BTreeMap<HostName, Peer>,
     without_client: Mutex<BTreeSet<HostName>>,
+    /// Hosts that still have an instance or the data of a removed role.
+    with_removed_roles: Mutex<BTreeSet<HostName>>,
     /// The bundles that were found on this machine, by file name.
     found: tokio::sync::Mutex<BTreeMap<String, PathBuf>>,
 }
 
 impl Courier {
     /// Adds a host that can send the files of its `install/` to others.
-    pub fn add(&mut self, name: HostName, ssh: Arc<Ssh>, prefix: &str) {
-        self.peers.insert(name, Peer { ssh, folder: format!("{prefix}/install") });
+    pub fn add(&mut self, name: HostName, ssh: Arc<Ssh>, prefix: &str, roles: BTreeSet<String>) {
+        self.peers.insert(name, Peer { ssh, folder: format!("{prefix}/install"), roles });
     }
 
     /// Notes the artifacts that a host has. Their names begin with their sha256; the receiving host verifies the bytes.
     pub fn observed(&self, host: &HostName, observation: &HostObservation) {
-        if !self.peers.contains_key(host) {
-            return;
+        let Some(peer) = self.peers.get(host) else { return };
+        if observation.instances.keys().chain(&observation.leftover_data).any(|role| !peer.roles.contains(role)) {
+            self.with_removed_roles.lock().unwrap_or_else(PoisonError::into_inner).insert(host.clone());
         }
         if !observation.ssh_client {
             self.without_client.lock().unwrap_or_else(PoisonError::into_inner).insert(host.clone());
@@ -82,31 +92,53 @@ impl Courier {
         Ok(path)
     }
 
-    fn sends(&self, host: &HostName) -> bool {
-        let without_client = self.without_client.lock().unwrap_or_else(PoisonError::into_inner);
-        self.peers.contains_key(host) && !without_client.contains(host)
+    fn may_send(&self, from: &HostName, to: &HostName) -> bool {
+        let has = |hosts: &Mutex<BTreeSet<HostName>>, host: &HostName| {
+            hosts.lock().unwrap_or_else(PoisonError::into_inner).contains(host)
+        };
+        let peers = self.peers.get(from).zip(self.peers.get(to));
+        peers.is_some_and(|(sender, receiver)| sender.roles == receiver.roles)
+            && !has(&self.without_client, from)
+            && !has(&self.with_removed_roles, to)
     }
 
-    /// Brings an artifact to a host. `direct` is our own connection to it. `missing` says why this machine does not have
-    /// the artifact: then another host has to send it.
+    /// Reads a bundle from the first host that has it intact. `missing` says why this machine does not have it.
+    async fn download_from_any(&self, part: &Bundle, missing: &str) -> Result<TempPath, TransportError> {
+        let mut last_failure = String::new();
+        for host in self.spread.holders(part.bundle) {
+            let Some(holder) = self.peers.get(&host) else { continue };
+            match download(&*holder.ssh, &format!("{}/{}", holder.folder, part.file_name()), part).await {
+                Ok(copy) => return Ok(copy),
+                Err(error) => last_failure = format!(" ({host}: {error})"),
+            }
+        }
+        Err(TransportError::Refused { why: format!("no reachable host can send it{last_failure}, and {missing}") })
+    }
+
+    /// Brings a bundle to a host. `direct` is our own connection to it. `missing` says why this machine does not have
+    /// the bundle: then it comes from another host, if necessary through this machine.
     pub(super) async fn bring(
         &self,
         to: &HostName,
+        part: &Bundle,
         put: &FileUpload,
         missing: Option<&str>,
         direct: &impl Transport,
     ) -> Result<(), TransportError> {
         let send = async || match missing {
             None => direct.put(put).await,
-            Some(why) => Err(TransportError::Refused { why: format!("no reachable host can send it, and {why}") }),
+            Some(why) => {
+                let copy = self.download_from_any(part, why).await?;
+                direct.put(&FileUpload { from: ByteSource::File(copy.to_path_buf()), ..put.clone() }).await
+            }
         };
         let Some(receiver) = self.peers.get(to) else { return send().await };
         if missing.is_some() {
             self.spread.only_on_hosts(put.sha256);
         }
-        let name = put.path.rsplit('/').next().unwrap_or_default();
+        let name = part.file_name();
         loop {
-            let turn = self.spread.turn(put.sha256, to, |host| self.sends(host)).await;
+            let turn = self.spread.turn(put.sha256, to, |host| self.may_send(host, to)).await;
             let sender = match turn.from() {
                 Sender::Controller => None,
                 Sender::Host(host) => self.peers.get(host).map(|peer| (host.clone(), peer)),

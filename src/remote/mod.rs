@@ -6,6 +6,7 @@ mod courier;
 mod description;
 mod destroy;
 mod disk_use;
+mod download;
 mod generation;
 mod jobs;
 mod journals;

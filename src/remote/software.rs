@@ -79,7 +79,7 @@ impl<T: Transport> RemoteHost<T> {
             };
             let path = format!("{}/install/{}", host.prefix, part.file_name());
             let put = FileUpload { from: ByteSource::File(from), path, mode: 0o644, sha256: part.bundle };
-            let copied = self.courier.bring(&self.name, &put, missing.as_deref(), &*self.transport).await;
+            let copied = self.courier.bring(&self.name, part, &put, missing.as_deref(), &*self.transport).await;
             copied.map_err(|error| self.transport_error(&format!("copying {}", part.name), &error))?;
         }
         Ok(())

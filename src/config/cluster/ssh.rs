@@ -24,7 +24,7 @@ node! {
         accept_new: Option<bool> = prop("accept-new", of()).optional("#false"),
         /// Run all commands on the host through `sudo -n`.
         sudo: Option<bool> = prop("sudo", of()).optional("#false"),
-        /// Hosts copy artifacts from each other.
+        /// Hosts with the same roles copy artifacts from each other.
         pass_on: Option<bool> = prop("pass-on", of()).optional("#true"),
         /// Limit until the host has sent its key.
         connect_timeout: Option<Duration> = prop("connect-timeout", time_limit()).optional("10s"),

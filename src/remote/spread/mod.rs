@@ -47,6 +47,11 @@ impl Spread {
         self.changed.notify_waiters();
     }
 
+    /// The hosts that have an artifact.
+    pub fn holders(&self, artifact: Digest) -> Vec<HostName> {
+        self.schedule().holders(artifact).cloned().collect()
+    }
+
     /// Notes that the controller does not have an artifact.
     pub fn only_on_hosts(&self, artifact: Digest) {
         self.schedule().only_on_hosts(artifact);

@@ -52,7 +52,12 @@ impl Schedule {
         self.artifacts.entry(artifact).or_default().holders.insert(host.clone());
     }
 
-    /// The controller does not have an artifact: it is a sender only when no host can send, and then it fails.
+    /// The hosts that have an artifact.
+    pub fn holders(&self, artifact: Digest) -> impl Iterator<Item = &HostName> {
+        self.artifacts.get(&artifact).into_iter().flat_map(|copies| &copies.holders)
+    }
+
+    /// The controller does not have an artifact: it is a sender only when no host can send, and has to download it first.
     pub fn only_on_hosts(&mut self, artifact: Digest) {
         self.artifacts.entry(artifact).or_default().only_on_hosts = true;
     }

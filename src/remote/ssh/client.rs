@@ -52,7 +52,10 @@ pub(super) struct SigningPermit {
 
 impl Drop for SigningPermit {
     fn drop(&mut self) {
-        *self.reply.errand.lock().unwrap_or_else(PoisonError::into_inner) = None;
+        // A channel that is still open has a clone of the errand.
+        if let Some(errand) = self.reply.errand.lock().unwrap_or_else(PoisonError::into_inner).take() {
+            errand.spend();
+        }
     }
 }
 

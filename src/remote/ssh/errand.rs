@@ -10,6 +10,8 @@ use russh::keys::signature::Verifier as _;
 use russh::keys::ssh_key::Signature;
 use russh::keys::ssh_key::encoding::{Decode as _, Encode as _, Reader as _};
 use russh::keys::{HashAlg, PublicKey};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 
 /// Longest accepted message, in bytes.
@@ -41,6 +43,8 @@ pub(super) struct SigningErrand {
     pub(super) shown: Vec<u8>,
     /// Its private key.
     pub(super) signer: Signer,
+    /// Whether the login was signed, or its transfer has ended. All clients of the errand share it.
+    pub(super) is_spent: Arc<AtomicBool>,
 }
 
 /// One client of the agent.
@@ -48,13 +52,17 @@ struct AgentClient<'a> {
     errand: &'a SigningErrand,
     /// Identifier of the SSH connection that the client is bound to.
     session: Option<Vec<u8>>,
-    signed: bool,
 }
 
 impl SigningErrand {
+    /// Uses up the one signature. Returns whether it was still there.
+    pub(super) fn spend(&self) -> bool {
+        !self.is_spent.swap(true, Ordering::SeqCst)
+    }
+
     /// Answers one client until it disconnects, or sends too many or too long messages.
     pub(super) async fn serve(&self, mut stream: impl AsyncRead + AsyncWrite + Unpin + Send) {
-        let mut client = AgentClient { errand: self, session: None, signed: false };
+        let mut client = AgentClient { errand: self, session: None };
         for _ in 0..MESSAGES {
             let Ok(length) = stream.read_u32().await else { return };
             if length == 0 || length > LONGEST {
@@ -117,7 +125,7 @@ impl AgentClient<'_> {
     async fn sign(&mut self, rest: &mut &[u8]) -> Option<Vec<u8>> {
         let (blob, data) = (Vec::<u8>::decode(rest).ok()?, Vec::<u8>::decode(rest).ok()?);
         let flags = u32::decode(rest).ok()?;
-        if self.signed || blob != self.errand.shown || self.login(&mut data.as_slice(), &blob).is_none() {
+        if blob != self.errand.shown || self.login(&mut data.as_slice(), &blob).is_none() {
             return None;
         }
         let hash = match flags {
@@ -126,7 +134,9 @@ impl AgentClient<'_> {
             flags if flags & RSA_SHA2_256 != 0 => Some(HashAlg::Sha256),
             _ => return None, // SHA-1
         };
-        self.signed = true;
+        if !self.errand.spend() {
+            return None;
+        }
         let mut answer = vec![SIGN_RESPONSE];
         answer.extend(self.errand.signer.sign(&data, hash).await?);
         Some(answer)
@@ -219,11 +229,21 @@ mod tests {
     async fn it_signs_one_login_on_the_one_host_and_nothing_else() {
         let (ours, host, other) = (key(), key(), key());
         let (signer, shown) = (Signer::Key(Arc::new(ours.clone())), ours.public_key().to_bytes().unwrap());
-        let errand = SigningErrand { user: "ops".to_owned(), host_key: host.public_key().clone(), shown, signer };
+        let errand = SigningErrand {
+            user: "ops".to_owned(),
+            host_key: host.public_key().clone(),
+            shown,
+            signer,
+            is_spent: Arc::default(),
+        };
         let good = [message(11, &[], &[]), bind(&host, b"session", 0), login(&ours, b"session", "ops")];
         assert_eq!(kinds(&errand, &good).await, [IDENTITIES_ANSWER, SUCCESS, SIGN_RESPONSE]);
+        let again = [bind(&host, b"second", 0), login(&ours, b"second", "ops")];
+        assert_eq!(kinds(&errand.clone(), &again).await, [SUCCESS, FAILURE], "a second channel");
+        let errand = SigningErrand { is_spent: Arc::default(), ..errand };
         let twice = [bind(&host, b"session", 0), login(&ours, b"session", "ops"), login(&ours, b"session", "ops")];
         assert_eq!(kinds(&errand, &twice).await, [SUCCESS, SIGN_RESPONSE, FAILURE], "once");
+        let errand = SigningErrand { is_spent: Arc::default(), ..errand };
         let unbound = [login(&ours, b"session", "ops")];
         assert_eq!(kinds(&errand, &unbound).await, [FAILURE], "it does not name its server");
         let elsewhere = [bind(&other, b"session", 0), login(&ours, b"session", "ops")];

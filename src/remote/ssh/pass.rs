@@ -9,6 +9,7 @@ use super::{Ssh, errand::SigningErrand, failed, upload};
 use crate::model::{Digest, sh_quote};
 use crate::remote::{FileUpload, TransportError};
 use std::fmt::Write as _;
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::timeout;
 
@@ -74,7 +75,8 @@ impl Ssh {
         let settings = &to.connection.settings;
         let known = host_key.to_openssh().map_err(|error| refused(&error.to_string()))?;
         let user = settings.user.clone();
-        let errand = SigningErrand { user, host_key, shown: accepted.shown, signer: accepted.signer };
+        let errand =
+            SigningErrand { user, host_key, shown: accepted.shown, signer: accepted.signer, is_spent: Arc::default() };
         let script = upload::script(&file.path, file.mode, &file.sha256, file.begun);
         let line = command_line(script.len(), to.sudo());
         let mut sh = String::new();

@@ -8,6 +8,7 @@ mod looks;
 mod lost;
 mod pass;
 mod passphrase;
+mod senders;
 pub(crate) mod server;
 mod sudo;
 mod trust;

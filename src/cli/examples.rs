@@ -128,7 +128,9 @@ Every host carries the files that its platform was last applied from, without th
 The command compares what all hosts carry, and asks when they differ.
 
 Examples:
-  esplan recover node1 --out logs      make the folder `logs` from any host
+  esplan recover node1 --witness node2 --out logs
+                                       make the folder `logs`, if two servers agree
+  esplan recover node1 --out logs      the same on the word of one host
   esplan recover ops@node1:/srv/logs --out logs
                                        the same for a platform below another prefix
   esplan recover /opt/es_cluster --out logs

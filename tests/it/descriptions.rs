@@ -34,7 +34,7 @@ pub(crate) fn description(cluster: &str, by: &str, files: &[(&str, &str)]) -> De
 }
 
 /// Puts a description where a run would write it.
-fn carry(prefix: &Path, description: &Description) {
+pub(crate) fn carry(prefix: &Path, description: &Description) {
     let folder = prefix.join("description/1");
     _ = fs::remove_dir_all(&folder);
     for (path, bytes) in &description.files {
@@ -137,6 +137,27 @@ fn any_host_gives_a_folder_that_plans_the_same() {
     assert_eq!(plan("again/cluster.kdl"), plan("cluster.kdl"));
     assert_eq!(sandbox.everything(), before, "nothing was written on a host");
     assert_eq!(recover(&sandbox, 1, &[]).code, 1, "it never overwrites");
+}
+
+#[test]
+fn a_host_that_names_only_itself_is_found_out_by_a_witness() {
+    let (sandbox, carried) = described();
+    let prefix = |host| sandbox.prefix(host).display().to_string();
+    let file = String::from_utf8(carried.files["cluster.kdl"].clone()).expect("text");
+    let file: Vec<&str> =
+        file.lines().filter(|line| !line.starts_with("node1") && !line.starts_with("node2")).collect();
+    let alone = file.join("\n").replace("node[1-3]", "node3");
+    carry(&sandbox.prefix(3), &description("sandbox", "ann@desk", &[("cluster.kdl", &alone)]));
+    for (witness, says) in [(1, "carry different files"), (3, "the first host again"), (4, "no description")] {
+        let did = recover(&sandbox, 3, &["--witness", &prefix(witness)]);
+        assert!(did.code == 1 && did.stderr.contains(says) && !sandbox.path("again").exists(), "{did:?}");
+    }
+    let did = recover(&sandbox, 3, &[]);
+    assert!(did.stderr.contains("warning: only") && did.stderr.contains("--witness HOST"), "{did:?}");
+    fs::remove_dir_all(sandbox.path("again")).expect("without a terminal it is written");
+    carry(&sandbox.prefix(3), &carried);
+    let did = recover(&sandbox, 3, &["--witness", &prefix(1)]);
+    assert!(did.code == 0 && !did.stderr.contains("warning"), "{did:?}");
 }
 
 #[test]

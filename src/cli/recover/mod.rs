@@ -1,5 +1,7 @@
 //! `esplan recover`: a working folder from the description that every host carries.
 
+mod named_hosts;
+
 use super::description::plain;
 use super::error::CliError;
 use super::exit::Exit;
@@ -10,9 +12,7 @@ use super::terminal::Terminal;
 use crate::desired::Description;
 use crate::inventory::printable;
 use crate::model::{Cluster, HostSpec, SecretSource, SshOptions, TransportKind};
-use crate::remote::{
-    Local, NoDescription, RECOVERED_KEYS, SettingsError, Ssh, SshHosts, Transport, find_prefix, read_description,
-};
+use crate::remote::{Local, NoDescription, RECOVERED_KEYS, SettingsError, Ssh, SshHosts, Transport, read_description};
 use crate::render::count;
 use futures::StreamExt as _;
 use std::fmt::Write as _;
@@ -36,6 +36,9 @@ pub struct RecoverFlags {
     /// Any host of the platform; on the host itself, the folder of the platform.
     #[arg(value_name = "[USER@]HOST[:PREFIX]|PREFIX")]
     pub from: String,
+    /// A second host, written like the first, that must carry the same files.
+    #[arg(long, value_name = "HOST")]
+    pub witness: Option<String>,
     /// The new folder.
     #[arg(long, value_name = "DIR")]
     pub out: PathBuf,
@@ -53,12 +56,13 @@ struct PlatformState {
 /// Writes a working folder. Never overwrites one.
 pub(crate) async fn recover(common: &CommonFlags, flags: &RecoverFlags, terminal: &Terminal) -> Result<Exit, CliError> {
     refuse_used(&flags.out)?;
-    let source = Source::parse(&flags.from);
-    let first = source.read().await.map_err(|why| no_description(&flags.from, &why))?;
+    let named = read_named(flags).await?;
+    let first = first_description(named.clone(), flags)?;
     let folder = written(&flags.out, &first)?;
     let cluster = match cluster_in(common, folder.path(), &first) {
         // It can't be read before the operator has added them.
         Err(_) if !first.record.left_out.is_empty() => {
+            confirm_single_source(flags, &first, terminal)?;
             move_to(folder, &flags.out)?;
             terminal.print(&format!("{}: other hosts were not asked\n{}", flags.out.display(), missing_files(&first)));
             return Ok(Exit::Done);
@@ -70,8 +74,9 @@ pub(crate) async fn recover(common: &CommonFlags, flags: &RecoverFlags, terminal
     if flags.choose.is_none() {
         refuse_foreign(&flags.from, &first, &silent)?;
     }
-    let states = states([(flags.from.clone(), first)].into_iter().chain(others));
-    let chosen = choose(states, flags.choose.as_deref(), terminal)?;
+    let states = states(named.into_iter().chain(others));
+    let chosen = choose(states, flags, terminal)?;
+    confirm_single_source(flags, &chosen.description, terminal)?;
     let folder = written(&flags.out, &chosen.description)?;
     let cluster = cluster_in(common, folder.path(), &chosen.description)?;
     ignore_secrets(folder.path(), &chosen.description, &cluster)?;
@@ -82,6 +87,52 @@ pub(crate) async fn recover(common: &CommonFlags, flags: &RecoverFlags, terminal
     }
     terminal.print(&summary(&flags.out, &chosen, &cluster));
     Ok(Exit::Done)
+}
+
+/// The descriptions of the hosts on the command line.
+async fn read_named(flags: &RecoverFlags) -> Result<Vec<(String, Description)>, CliError> {
+    let mut named = vec![(flags.from.clone(), named_hosts::read(&flags.from).await?)];
+    if let Some(witness) = &flags.witness {
+        named_hosts::refuse_same(&flags.from, witness)?;
+        named.push((witness.clone(), named_hosts::read(witness).await?));
+    }
+    Ok(named)
+}
+
+/// The description whose hosts are asked next. If the named hosts differ, there is no default: an intruder can claim the later date.
+fn first_description(named: Vec<(String, Description)>, flags: &RecoverFlags) -> Result<Description, CliError> {
+    let mut states = states(named.into_iter());
+    let chosen = states.iter().position(|state| is_chosen(&state.description, flags.choose.as_deref()));
+    match chosen.or((states.len() == 1).then_some(0)) {
+        Some(index) => Ok(states.swap_remove(index).description),
+        None => Err(CliError::with_help(
+            format!("the two hosts carry different files:\n{}\nnothing was written", differences(&states)),
+            "name another witness, or choose the state that you trust: --choose DIGEST",
+        )),
+    }
+}
+
+/// Whether `--choose` names a description.
+fn is_chosen(description: &Description, digits: Option<&str>) -> bool {
+    digits.is_some_and(|digits| !digits.is_empty() && description.record.contents.to_string().starts_with(digits))
+}
+
+/// Asks before files are taken on the word of one host. Without a terminal it warns, so that existing scripts still work.
+fn confirm_single_source(flags: &RecoverFlags, taken: &Description, terminal: &Terminal) -> Result<(), CliError> {
+    if flags.witness.is_some() || is_chosen(taken, flags.choose.as_deref()) {
+        return Ok(());
+    }
+    let from = &flags.from;
+    let risk = format!(
+        "only {from} vouches for these files and for the list of other hosts. A plan of them runs their commands with your keys"
+    );
+    let help = "name a second server that must agree: --witness HOST";
+    match terminal.ask(&format!("warning: {risk}\n  {help}\nType 'yes' if you trust {from}: ")) {
+        Some(true) => {}
+        Some(false) => return Err(CliError::with_help("not confirmed; nothing was written", help)),
+        None => terminal.complain(&format!("warning: {risk}\n  {help}\n")),
+    }
+    Ok(())
 }
 
 /// Keeps the files of secrets, which the operator adds next, out of git. Writes nothing outside the new folder.
@@ -121,56 +172,6 @@ fn states(carried: impl Iterator<Item = (String, Description)>) -> Vec<PlatformS
     let age = |state: &PlatformState| (state.description.record.number, state.description.record.at.clone());
     states.sort_by_key(|state| std::cmp::Reverse(age(state)));
     states
-}
-
-/// Where the first description comes from.
-enum Source {
-    Here(String),
-    Ssh { user: Option<String>, host: String, prefix: Option<String> },
-}
-
-impl Source {
-    fn parse(text: &str) -> Self {
-        if text.starts_with(['/', '.']) {
-            let path = std::path::absolute(text).unwrap_or_else(|_| text.into());
-            return Self::Here(path.to_string_lossy().trim_end_matches('/').to_owned());
-        }
-        let (host, prefix) = match text.split_once(":/") {
-            Some((host, prefix)) => (host, Some(format!("/{}", prefix.trim_end_matches('/')))),
-            None => (text, None),
-        };
-        let (user, host) = host.rsplit_once('@').map_or((None, host), |(user, host)| (Some(user.to_owned()), host));
-        Self::Ssh { user, host: host.to_owned(), prefix }
-    }
-
-    async fn read(&self) -> Result<Description, NoDescription> {
-        match self {
-            Self::Here(prefix) => read_description(&Local, prefix).await,
-            Self::Ssh { user, host, prefix } => {
-                let options = SshOptions { user: user.clone(), ..SshOptions::default() };
-                let unusable = |error: SettingsError| NoDescription::Unreachable(error.to_string());
-                let mut hosts = SshHosts::of_operator(Path::new("")).map_err(unusable)?;
-                let ssh = hosts.host(host, host, &options).map_err(unusable)?;
-                let prefix = match prefix {
-                    Some(prefix) => prefix.clone(),
-                    None => find_prefix(&ssh).await?,
-                };
-                read_description(&ssh, &prefix).await
-            }
-        }
-    }
-}
-
-fn no_description(from: &str, why: &NoDescription) -> CliError {
-    let help = match why {
-        NoDescription::Absent => {
-            "each `esapply` writes it to all hosts; if the platform's folder has an unusual place, name it: HOST:PREFIX"
-        }
-        NoDescription::Several(_) => "name one of them: HOST:PREFIX",
-        NoDescription::Unusable(_) | NoDescription::Foreign(_) => "try another host of the platform",
-        NoDescription::Unreachable(_) => "check the name and your SSH configuration, or try another host",
-    };
-    CliError::with_help(format!("{from}: {}; nothing was written", printable(&why.to_string(), LONGEST)), help)
 }
 
 fn refuse_used(out: &Path) -> Result<(), CliError> {
@@ -261,12 +262,13 @@ async fn carried(transport: &impl Transport, prefix: &str, cluster: &Cluster) ->
 /// The state to recover. Where hosts differ, only the operator can tell whether one was down or was tampered with.
 fn choose(
     mut states: Vec<PlatformState>,
-    wanted: Option<&str>,
+    flags: &RecoverFlags,
     terminal: &Terminal,
 ) -> Result<PlatformState, CliError> {
-    let digest = |state: &PlatformState| state.description.record.contents.to_string();
-    if let Some(wanted) = wanted {
-        let found = states.iter().position(|state| !wanted.is_empty() && digest(state).starts_with(wanted));
+    if let Some(wanted) = flags.choose.as_deref() {
+        // The digest covers the files and not their record, so of several states with it that of the named host counts.
+        states.sort_by_key(|state| !state.hosts.contains(&flags.from));
+        let found = states.iter().position(|state| is_chosen(&state.description, Some(wanted)));
         return found.map(|index| states.swap_remove(index)).ok_or_else(|| {
             let known: Vec<String> = states.iter().map(|state| state.description.record.contents.short()).collect();
             CliError::with_help(
@@ -278,7 +280,9 @@ fn choose(
     if states.len() > 1 {
         let message = format!("the hosts carry different files:\n{}", differences(&states));
         let question = format!("{message}\nType 'yes' to take the last applied ones, of the first line: ");
-        match terminal.ask(&question) {
+        // A plain "yes" must not let a third host with a later date overrule the two named ones.
+        let answer = if flags.witness.is_none() { terminal.ask(&question) } else { None };
+        match answer {
             Some(true) => {}
             Some(false) => return Err(CliError::new("not confirmed; nothing was written")),
             None => {

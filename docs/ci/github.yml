@@ -1,5 +1,6 @@
-# A merge request shows its plan; what is merged is planned again, and a person starts exactly that.
-# Copy to .github/workflows/platform.yml. The runner must reach the hosts, and have esplan and esapply.
+# A merge request is planned from a snapshot; what is merged is planned on the hosts, and a person starts exactly that.
+# Copy to .github/workflows/platform.yml. Both runners need esplan. Only `platform` has esapply, keys and secrets:
+# restrict its runner group to this workflow on main.
 name: platform
 
 on:
@@ -13,10 +14,32 @@ permissions:
   contents: read
   pull-requests: write
 
-concurrency: platform
+concurrency: platform-${{ github.ref }}
 
 jobs:
+  review:
+    if: ${{ github.event_name == 'pull_request' }}
+    runs-on: [self-hosted, review]
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/cache/restore@v4
+        with:
+          path: snapshot.json
+          key: snapshot-newest
+          restore-keys: snapshot-
+      - name: validate
+        run: esplan validate --format github
+      - name: plan
+        run: esplan --observed snapshot.json --format github --report plan.md
+      - name: comment
+        if: ${{ !cancelled() && hashFiles('plan.md') != '' }}
+        env:
+          GH_TOKEN: ${{ github.token }}
+          NUMBER: ${{ github.event.number }}
+        run: gh pr comment "$NUMBER" --edit-last --create-if-none --body-file plan.md
+
   plan:
+    if: ${{ github.event_name != 'pull_request' }}
     runs-on: [self-hosted, platform]
     outputs:
       code: ${{ steps.plan.outputs.code }}
@@ -34,12 +57,6 @@ jobs:
       - name: summary
         if: ${{ !cancelled() && hashFiles('plan.md') != '' }}
         run: cat plan.md >> "$GITHUB_STEP_SUMMARY"
-      - name: comment
-        if: ${{ !cancelled() && github.event_name == 'pull_request' && hashFiles('plan.md') != '' }}
-        env:
-          GH_TOKEN: ${{ github.token }}
-          NUMBER: ${{ github.event.number }}
-        run: gh pr comment "$NUMBER" --edit-last --create-if-none --body-file plan.md
       - name: keep
         if: ${{ !cancelled() }}
         uses: actions/upload-artifact@v4
@@ -53,7 +70,7 @@ jobs:
 
   apply:
     needs: plan
-    # 2: there are changes, and nothing stands against them.
+    # 2: there are changes or an instance is not ready, and nothing is refused.
     if: ${{ !cancelled() && github.ref == 'refs/heads/main' && github.event_name == 'push' && needs.plan.outputs.code == '2' }}
     runs-on: [self-hosted, platform]
     environment: production # with required reviewers, somebody has to say yes
@@ -74,3 +91,16 @@ jobs:
           path: |
             events.jsonl
             run.xml
+
+  snapshot:
+    needs: [plan, apply]
+    if: ${{ !cancelled() && github.event_name != 'pull_request' }}
+    runs-on: [self-hosted, platform]
+    steps:
+      - uses: actions/checkout@v4
+      - name: observe
+        run: esplan observe --out snapshot.json
+      - uses: actions/cache/save@v4
+        with:
+          path: snapshot.json
+          key: snapshot-${{ github.run_id }}-${{ github.run_attempt }}

@@ -1,19 +1,29 @@
-# A merge request shows its plan; what is merged is planned again, and a person starts exactly that.
-# Copy to .gitlab-ci.yml. The runner must reach the hosts, and have esplan and esapply.
-stages: [plan, apply]
+# A merge request is planned from a snapshot; what is merged is planned on the hosts, and a person starts exactly that.
+# Copy to .gitlab-ci.yml. Both runners need esplan. Only `platform` has esapply, keys and secrets: make it a protected runner.
+stages: [plan, apply, snapshot]
 
 default:
   tags: [platform]
+
+review:
+  stage: plan
+  tags: [review]
+  script:
+    # TOKEN is a masked variable: a project access token with the role Reporter, to read artifacts and write comments.
+    - GITLAB_TOKEN=$TOKEN glab job artifact "$CI_DEFAULT_BRANCH" snapshot
+    - esplan validate
+    - esplan --observed snapshot.json --report plan.md
+  after_script:
+    - test ! -f plan.md || GITLAB_TOKEN=$TOKEN glab mr note "$CI_MERGE_REQUEST_IID" --unique --message "$(cat plan.md)"
+  rules:
+    - if: $CI_PIPELINE_SOURCE == "merge_request_event"
 
 plan:
   stage: plan
   script:
     - esplan validate
     - esplan --detailed-exitcode --out plan.json --report plan.md --report plan.xml --report plan.html
-  after_script:
-    # TOKEN is a masked variable: a project access token that may write comments.
-    - test -z "${CI_MERGE_REQUEST_IID:-}" || GITLAB_TOKEN=$TOKEN glab mr note "$CI_MERGE_REQUEST_IID" --unique --message "$(cat plan.md)"
-  # 2: there are changes, and nothing stands against them. The job is orange, and the apply can be started.
+  # 2: there are changes or an instance is not ready, and nothing is refused. The job is orange, and the apply can be started.
   allow_failure:
     exit_codes: [2]
   artifacts:
@@ -23,7 +33,6 @@ plan:
       junit: plan.xml
     expire_in: 1 week
   rules:
-    - if: $CI_PIPELINE_SOURCE == "merge_request_event"
     - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH
 
 apply:
@@ -41,3 +50,12 @@ apply:
   rules:
     - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH && $CI_PIPELINE_SOURCE != "schedule"
       when: manual
+
+snapshot:
+  stage: snapshot
+  script:
+    - esplan observe --out snapshot.json
+  artifacts:
+    paths: [snapshot.json]
+  rules:
+    - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH

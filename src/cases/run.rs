@@ -98,7 +98,7 @@ impl<'a> CaseRun<'a> {
                 .map_err(|refusals| Spanned::new(refused(refusals), self.case.name.span))?;
             let observed = self.observed(&before.platform);
             let earlier_module = |name: &_| before.loaded.modules.get(name).cloned();
-            platform = Arc::new(Arc::unwrap_or_clone(platform).with_observed(&observed, &earlier_module));
+            platform = Arc::new(Arc::unwrap_or_clone(platform).with_observed(&observed, &earlier_module, None));
             inventory = Some(observed);
         }
         let all_instances = || platform.declared.keys().chain(platform.removed.keys());

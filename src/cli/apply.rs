@@ -21,7 +21,7 @@ use super::terminal::Terminal;
 use super::world::LiveConnections;
 use crate::apply::{ApplyOptions, ApplyOutcome, RunEnd, apply};
 use crate::pki::Signers;
-use crate::plan::{Outcome, Provenance, Request};
+use crate::plan::{Outcome, Plan, Provenance, Request};
 use crate::progress;
 use std::sync::Arc;
 use std::time::Instant;
@@ -160,7 +160,8 @@ impl ApplyCommand {
     async fn plan_and_apply(&self, terminal: &Terminal) -> Result<Option<ApplyOutcome>, CliError> {
         let args = &self.args;
         let saved = args.saved.as_deref().map(|path| saved::read(path).map(|saved| (path, saved))).transpose()?;
-        let mut planned = planning::make(&args.common, &args.plan, self.demands()?, terminal).await?;
+        let demands = self.demands(saved.as_ref().map(|(_, saved)| &saved.plan))?;
+        let mut planned = planning::make(&args.common, &args.plan, demands, terminal).await?;
         let mut provenance = None;
         if let Some((path, saved)) = saved {
             saved::check_still_holds(path, &saved.plan, &planned)?;
@@ -196,13 +197,14 @@ impl ApplyCommand {
     }
 
     /// What the next plan has to do besides the differences. Instances that this command has restarted are left alone.
-    fn demands(&self) -> Result<Demands, CliError> {
+    fn demands(&self, saved: Option<&Plan>) -> Result<Demands, CliError> {
         let request = self.request.map(|request| match request {
             Request::Restart { .. } => Request::Restart { since: self.began.elapsed().as_secs() },
             other => other,
         });
         let purge = selection::purged(&self.args.purge)?;
-        Ok(Demands { canary_only: self.args.run.canary_only, request, purge })
+        let accepted_claims = saved.map(saved::accepted_claims).unwrap_or_default();
+        Ok(Demands { canary_only: self.args.run.canary_only, request, purge, accepted_claims })
     }
 
     fn view<'a>(&'a self, planned: &'a Planned, terminal: &'a Terminal) -> RunView<'a> {

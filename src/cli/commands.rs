@@ -16,8 +16,8 @@ use super::terminal::Terminal;
 use crate::artifact;
 use crate::config;
 use crate::diag::Sources;
-use crate::host::Connections as _;
-use crate::inventory::{Snapshot, zone_losses};
+use crate::host::{Connections as _, Masker};
+use crate::inventory::{Snapshot, UnchangedFiles, zone_losses};
 use crate::model::HostName;
 use crate::plan::rehearsal;
 use crate::probe;
@@ -35,10 +35,15 @@ pub(crate) async fn status(
     let snapshot = snapshot.observed.as_deref();
     let (declared, _) = load::declared(common, snapshot).await?;
     let ObservedPlatform { platform, inventory, connections } =
-        planning::observe_platform(common, snapshot, false, declared, &BTreeSet::new()).await?;
+        planning::observe_platform(common, snapshot, false, declared, &BTreeSet::new(), &BTreeSet::new()).await?;
     current_runs::tell(&inventory, terminal);
     if let Some(unfinished) = inventory.unfinished_maintenance() {
         terminal.complain(&format!("note: {}; {}\n", unfinished.state(), unfinished.ways_out()));
+    }
+    for (id, service) in &platform.unconfirmed {
+        terminal.complain(&format!(
+            "warning: {id} is left out, because only its host says that it belongs to {service}; run `esplan`\n"
+        ));
     }
     let mut status = render::status(&platform, &inventory);
     let mut losses = zone_losses(&platform, &inventory);
@@ -98,14 +103,17 @@ pub(crate) async fn observe(
 ) -> Result<Exit, CliError> {
     let load::DeclaredPlatform { platform: declared, opened, .. } = load::declared_with_facts(common, None).await?;
     let ObservedPlatform { platform, mut inventory, connections } =
-        planning::observe_platform(common, None, verify, declared, &BTreeSet::new()).await?;
+        planning::observe_platform(common, None, verify, declared, &BTreeSet::new(), &BTreeSet::new()).await?;
     if let Some(connections) = &connections {
         inventory.durations = past_durations::read(&platform, &inventory, connections).await;
         let running = probe::running_with_stop_rules(&platform, &inventory);
         probe::check_stop_rules(&platform, &mut inventory, &running, &*connections.services()).await;
     }
     let marks = platform.secrets.iter().map(|(name, secret)| (name.clone(), secret.mark())).collect();
-    let snapshot = Snapshot::new(platform.cluster.clone(), marks, inventory).with_opened(opened);
+    let masker = Masker::of(&platform.secrets);
+    let unchanged = UnchangedFiles::of(&platform, &inventory, &|text| masker.mask(text));
+    let mut snapshot = Snapshot::new(platform.cluster.clone(), marks, inventory).with_opened(opened);
+    snapshot.unchanged = unchanged;
     artifact::write_whole(out, snapshot.to_json().as_bytes()).map_err(|error| CliError::new(error.to_string()))?;
     let hosts = &snapshot.inventory.hosts;
     terminal.print(&format!("{}: {}\n", out.display(), count(hosts.len(), "host")));

@@ -77,7 +77,7 @@ pub(crate) fn describe(common: &CommonFlags, platform: &Platform, read: ReadFile
     };
     let is_usable = files.contains_key(&origin.file);
     let mut description = Description::new(platform.cluster.clone(), meaning, origin, files, left_out);
-    description.record.set_instances(platform.declared.keys());
+    description.record.set_instances(platform.declared.values().map(|one| (&one.id, &one.service)));
     is_usable.then_some(description)
 }
 

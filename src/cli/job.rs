@@ -239,7 +239,8 @@ impl JobRun<'_> {
                 let message = format!("{name} records that the platform is being destroyed; nothing was run");
                 return Err(CliError::with_help(message, "finish that: esapply destroy").exiting(Exit::Refused));
             }
-            let mut of_restarts = host.undo.values().filter(|record| record.trial.is_none());
+            let mut of_restarts =
+                host.undo.values().filter(|record| record.trial.is_none() && record.belongs_on(name, self.platform));
             let unfinished = of_restarts.find(|record| self.job.needs.contains(&record.service));
             if let Some(record) = unfinished {
                 let (service, setting) = (&record.service, &record.setting);

@@ -173,9 +173,11 @@ impl MaintainCommand<'_> {
     async fn observe(&self, declared: &Platform, options: &PlanOptions) -> Result<ObservedPlatform, CliError> {
         let began = Instant::now();
         let mut has_told = false;
+        let waived = options.waivers.keys().map(ToString::to_string).collect();
         loop {
             let observed =
-                planning::observe_platform(self.common, None, false, declared.clone(), &options.without).await?;
+                planning::observe_platform(self.common, None, false, declared.clone(), &options.without, &waived)
+                    .await?;
             let booting = self.may_be_booting(&observed, options);
             if booting.is_empty() || began.elapsed() >= self.request.boot_within {
                 return Ok(observed);

@@ -4,7 +4,7 @@ use super::error::CliError;
 use super::world::LiveConnections;
 use crate::desired::Platform;
 use crate::host::{Connections as _, ObservationRequest};
-use crate::inventory::{FindModule, HostObservation, Inventory, NotObserved, Observation, Snapshot};
+use crate::inventory::{ClaimCheck, FindModule, HostObservation, Inventory, NotObserved, Observation, Snapshot};
 use crate::model::HostName;
 use crate::probe;
 use futures::StreamExt as _;
@@ -54,10 +54,11 @@ pub(crate) async fn live(
     without: &BTreeSet<HostName>,
     verify: bool,
     find_module: FindModule<'_>,
+    check: ClaimCheck<'_>,
 ) -> ObservedPlatform {
     let hosts = hosts(&declared, &connections, without, verify).await;
     let mut inventory = Inventory { hosts, observed_at: Some(now()), ..Inventory::default() };
-    let platform = declared.with_observed(&inventory, find_module);
+    let platform = declared.with_observed(&inventory, find_module, Some(check));
     let Platform { removed, running_elsewhere, observed_certificates, .. } = &platform;
     if !removed.is_empty() || !running_elsewhere.is_empty() || !observed_certificates.is_empty() {
         connections.probe_instances_of(&platform);

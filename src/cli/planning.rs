@@ -13,7 +13,7 @@ use super::world::{LiveConnections, open_cache};
 use crate::check::check;
 use crate::desired::Platform;
 use crate::host::Connections as _;
-use crate::inventory::Inventory;
+use crate::inventory::{ClaimCheck, Inventory};
 use crate::model::{Conflict, HostName, InstanceId, ModuleName};
 use crate::plan::{Plan, PlanInput, PlanOptions, PlanReport, Request, plan};
 use crate::probe;
@@ -38,6 +38,8 @@ pub(crate) struct Demands {
     pub(crate) request: Option<Request>,
     /// Data to delete.
     pub(crate) purge: BTreeSet<InstanceId>,
+    /// The claims of hosts that a saved plan has accepted, by name.
+    pub(crate) accepted_claims: BTreeSet<String>,
 }
 
 /// Reads the files, observes the platform, plans, and checks the plan.
@@ -53,8 +55,10 @@ pub(crate) async fn make(
         terminal.complain(&format!("warning: {warning}\n"));
     }
     let without = selection::selected(&[], &flags.without, &declared)?.without;
+    let mut waived = demands.accepted_claims.clone();
+    waived.extend(selection::waivers(&flags.waive)?.keys().map(ToString::to_string));
     let ObservedPlatform { mut platform, mut inventory, connections } =
-        observe_platform(common, snapshot, flags.verify, declared, &without).await?;
+        observe_platform(common, snapshot, flags.verify, declared, &without, &waived).await?;
     let commits = description::follow_last_applied(&mut platform, &inventory);
     // Only now are removed instances known, which `--only` may name.
     let options = PlanOptions { commits, ..plan_options(flags, demands, &platform)? };
@@ -71,26 +75,29 @@ pub(crate) async fn make(
     Ok(Planned { platform, inventory, connections, plan, report })
 }
 
-/// Observes the platform, live or from a snapshot.
+/// Observes the platform, live or from a snapshot. `waived` are the names of the operator's waivers.
 pub(crate) async fn observe_platform(
     common: &CommonFlags,
     snapshot: Option<&Path>,
     verify: bool,
     declared: Platform,
     without: &BTreeSet<HostName>,
+    waived: &BTreeSet<String>,
 ) -> Result<ObservedPlatform, CliError> {
     let modules = load::module_folders(common)?;
     let find_module = |name: &ModuleName| load::module(&modules, name);
+    let check = ClaimCheck { waived, verify: crate::pki::is_valid_chain };
     let Some(path) = snapshot else {
         let connections = connect(common, &declared)?;
-        return Ok(observe::live(declared, connections, without, verify, &find_module).await);
+        return Ok(observe::live(declared, connections, without, verify, &find_module, check).await);
     };
-    let snapshot = observe::snapshot(path)?;
+    let mut snapshot = observe::snapshot(path)?;
     if snapshot.cluster != declared.cluster {
         let (path, other, own) = (path.display(), &snapshot.cluster, &declared.cluster);
         return Err(CliError::new(format!("{path} is a snapshot of cluster {other}, not of {own}")));
     }
-    let platform = declared.with_observed(&snapshot.inventory, &find_module);
+    snapshot.unchanged.complete(&mut snapshot.inventory, &declared);
+    let platform = declared.with_observed(&snapshot.inventory, &find_module, Some(check));
     Ok(ObservedPlatform { platform, inventory: snapshot.inventory, connections: None })
 }
 

@@ -5,9 +5,11 @@ use super::error::CliError;
 use super::exit::Exit;
 use super::planning::Planned;
 use crate::check::check;
-use crate::inventory::printable;
+use crate::diff::Change;
+use crate::inventory::{claim_name, printable};
 use crate::plan::{BadPlan, Plan, Provenance, Saved, Stale};
 use crate::render::count;
+use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::path::Path;
 use std::time::{Duration, SystemTime};
@@ -91,6 +93,15 @@ pub(crate) fn check_still_holds(path: &Path, saved: &Plan, planned: &Planned) ->
         None => Ok(()),
         Some(violation) => Err(edited(&shown.to_string(), violation)),
     }
+}
+
+/// The claims of the instances that a plan takes for removed. They had evidence or a waiver when it was made.
+pub(crate) fn accepted_claims(plan: &Plan) -> BTreeSet<String> {
+    let claim = |change: &Change| match change {
+        Change::Leaving { instance, service, .. } => Some(claim_name(service, &instance.host)),
+        _ => None,
+    };
+    plan.changes.iter().filter_map(claim).collect()
 }
 
 /// Refuses a plan after its `--not-after`, or with one that can't be read.

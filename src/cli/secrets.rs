@@ -5,11 +5,12 @@ use super::files::DiskFiles;
 use super::observe;
 use crate::certificates::Container;
 use crate::config::{Files as _, Loaded};
-use crate::model::{Cluster, FileFormat, Hidden, Secret, SecretSource, SecretSpec};
+use crate::model::{Cluster, Digest, FileFormat, Hidden, Role, Secret, SecretSource, SecretSpec};
 use crate::pki::{self, OwnKey, RecordedSecrets};
 use crate::settings;
 use data_encoding::BASE64;
 use indexmap::IndexMap;
+use std::collections::BTreeSet;
 use std::path::Path;
 
 /// Largest secret, in bytes.
@@ -34,40 +35,76 @@ struct SecretDecoding {
     is_key: bool,
 }
 
-/// Reads the secrets. One without a value is taken from the snapshot, which has its mark.
+/// Reads the secrets. One without a value is taken from the snapshot, which has its mark. With a snapshot no command runs,
+/// because the file may be that of a merge request.
 pub(super) async fn read(loaded: &Loaded, base: &Path, snapshot: Option<&Path>) -> Result<DeclaredSecrets, CliError> {
-    let supervisor = loaded.modules.values().find(|module| module.name.as_str() == loaded.cluster.supervisor.as_str());
+    let cluster = &loaded.cluster;
+    let supervisor = loaded.modules.values().find(|module| module.name.as_str() == cluster.supervisor.as_str());
     let verbatim_by_default = !supervisor.is_some_and(|module| module.decodes_secrets);
     let mut secrets = DeclaredSecrets::default();
-    let keys = pki::key_secrets(loaded);
-    for (name, spec) in loaded.cluster.secrets.iter().filter(|(name, _)| !is_only_for_signing(&loaded.cluster, name)) {
+    let (keys, used) = (pki::key_secrets(loaded), used_secrets(cluster));
+    for (name, spec) in cluster.secrets.iter().filter(|(name, _)| !is_only_for_signing(cluster, name)) {
         let verbatim = spec.verbatim.unwrap_or(verbatim_by_default);
         let decoding = SecretDecoding { verbatim, is_key: keys.contains(name) };
-        let secret = match (value_of(&spec.source, base, decoding).await, snapshot) {
-            (Ok(value), _) => {
+        let is_used = used.contains(name);
+        let may_read =
+            |source: &SecretSource| !matches!(source, SecretSource::Command(_)) || (is_used && snapshot.is_none());
+        let value = if may_read(&spec.source) { Some(value_of(&spec.source, base, decoding).await) } else { None };
+        let secret = match (value, snapshot) {
+            (Some(Ok(value)), _) => {
                 secrets.warnings.extend(two_readings(spec, &value, verbatim));
                 secrets.warnings.extend(unseen_blanks(spec, &value));
-                let secret = Secret::new(loaded.cluster.name.value.as_str(), name, &value.text);
-                match previous_value(spec, base, decoding).await?.or(value.other_reading) {
+                let secret = Secret::new(cluster.name.value.as_str(), name, &value.text);
+                let source = spec.previous.as_ref().filter(|source| may_read(source));
+                match previous_value(name, source, base, decoding).await?.or(value.other_reading) {
                     Some(previous) => secret.with_previous(&previous),
                     None => secret,
                 }
             }
-            (Err(why), None) => return Err(without_value(name, &why)),
-            (Err(why), Some(path)) => {
-                let recorded = match &mut secrets.recorded {
-                    Some(recorded) => recorded,
-                    none => {
-                        let snapshot = observe::snapshot(path)?;
-                        none.insert(RecordedSecrets { marks: snapshot.secrets, opened: snapshot.opened })
-                    }
-                };
-                Secret::sealed(*recorded.marks.get(name).ok_or_else(|| without_value(name, &why))?)
-            }
+            (Some(Err(why)), None) => return Err(without_value(name, &why)),
+            (_, Some(path)) if is_used => Secret::sealed(secrets.mark_in_snapshot(name, path)?),
+            _ => continue,
         };
         secrets.values.insert(name.clone(), secret);
     }
+    let is_recorded = |name: &str| secrets.recorded.as_ref().is_some_and(|recorded| recorded.marks.contains_key(name));
+    let of_commands = cluster.secrets.iter().filter(|(_, spec)| matches!(spec.source, SecretSource::Command(_)));
+    let assumed: Vec<&str> = of_commands.map(|(name, _)| name.as_str()).filter(|name| is_recorded(name)).collect();
+    if !assumed.is_empty() {
+        let names = assumed.join(", ");
+        secrets.warnings.push(format!("with --observed no command runs, so these secrets count as unchanged: {names}"));
+    }
     Ok(secrets)
+}
+
+impl DeclaredSecrets {
+    /// The mark of a secret. One that was declared after the snapshot gets a mark that no value has.
+    fn mark_in_snapshot(&mut self, name: &str, path: &Path) -> Result<Digest, CliError> {
+        let recorded = match &mut self.recorded {
+            Some(recorded) => recorded,
+            none => {
+                let snapshot = observe::snapshot(path)?;
+                none.insert(RecordedSecrets { marks: snapshot.secrets, opened: snapshot.opened })
+            }
+        };
+        Ok(recorded.marks.get(name).copied().unwrap_or_else(|| {
+            self.warnings.push(format!(
+                "secret \"{name}\" is not in {}, so this plan assumes that its value has changed",
+                path.display()
+            ));
+            Digest::of(name.as_bytes())
+        }))
+    }
+}
+
+/// The secrets that roles name, and the passphrases of these.
+fn used_secrets(cluster: &Cluster) -> BTreeSet<String> {
+    let roles = cluster.roles.iter().chain(&cluster.external);
+    let mut used: BTreeSet<String> = roles.flat_map(Role::secrets).map(|(secret, _)| secret.0).collect();
+    let passphrase = |name: &String| Some(cluster.secrets.get(name)?.passphrase.as_ref()?.value.clone());
+    let passphrases: Vec<String> = used.iter().filter_map(passphrase).collect();
+    used.extend(passphrases);
+    used
 }
 
 /// Only a run that signs reads the key of a CA, and its passphrase.
@@ -101,11 +138,16 @@ pub(super) async fn key_of_authority(
     key.map(|key| key.pem()).map_err(|why| (format!("secret \"{}\" {why}", spec.name), why.help()))
 }
 
-async fn previous_value(spec: &SecretSpec, base: &Path, decoding: SecretDecoding) -> Result<Option<String>, CliError> {
-    let Some(source) = &spec.previous else { return Ok(None) };
+async fn previous_value(
+    name: &str,
+    source: Option<&SecretSource>,
+    base: &Path,
+    decoding: SecretDecoding,
+) -> Result<Option<String>, CliError> {
+    let Some(source) = source else { return Ok(None) };
     match value_of(source, base, decoding).await {
         Ok(previous) => Ok(Some(previous.text)),
-        Err(why) => Err(without_value(&spec.name, &format!("`previous`: {why}"))),
+        Err(why) => Err(without_value(name, &format!("`previous`: {why}"))),
     }
 }
 

@@ -2,7 +2,7 @@
 //! the platform back.
 
 use super::json_line::json_line;
-use crate::model::{Digest, HostName, InstanceId, Name};
+use crate::model::{Digest, HostName, InstanceId, Name, RoleId, ServiceName};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -57,6 +57,9 @@ pub struct DescriptionRecord {
     /// every host. Records of earlier releases lack it.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     hosts: BTreeMap<String, String>,
+    /// The service of each of these roles.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    services: BTreeMap<RoleId, ServiceName>,
 }
 
 /// A description that only a newer release reads.
@@ -113,6 +116,7 @@ impl Description {
             earlier: Vec::new(),
             left_out,
             hosts: BTreeMap::new(),
+            services: BTreeMap::new(),
         };
         Self { record, files }
     }
@@ -149,10 +153,11 @@ impl DescriptionRecord {
         }
     }
 
-    /// Records which roles each host has.
-    pub fn set_instances<'a>(&mut self, instances: impl IntoIterator<Item = &'a InstanceId>) {
+    /// Records which roles each host has, and their services.
+    pub fn set_instances<'a>(&mut self, instances: impl IntoIterator<Item = (&'a InstanceId, &'a ServiceName)>) {
         let mut roles_by_host: BTreeMap<&HostName, Vec<&str>> = BTreeMap::new();
-        for id in instances {
+        for (id, service) in instances {
+            self.services.insert(id.role.clone(), service.clone());
             roles_by_host.entry(&id.host).or_default().push(id.role.as_str());
         }
         let mut hosts_by_roles: BTreeMap<String, Vec<&str>> = BTreeMap::new();
@@ -160,6 +165,13 @@ impl DescriptionRecord {
             hosts_by_roles.entry(roles.join(" ")).or_default().push(host.as_str());
         }
         self.hosts = hosts_by_roles.into_iter().map(|(roles, hosts)| (roles, hosts.join(" "))).collect();
+    }
+
+    /// Whether it has this instance of this service.
+    pub fn lists(&self, id: &InstanceId, service: &ServiceName) -> bool {
+        let has = |words: &str, wanted: &str| words.split(' ').any(|word| word == wanted);
+        self.services.get(&id.role) == Some(service)
+            && self.hosts.iter().any(|(roles, hosts)| has(roles, id.role.as_str()) && has(hosts, id.host.as_str()))
     }
 
     /// The hosts that have roles, with the names of these.

@@ -109,6 +109,8 @@ pub struct Platform {
     pub declared: BTreeMap<InstanceId, Instance>,
     /// Removed instances, from the `about.json` of their generations; see [`Platform::with_observed`].
     pub removed: BTreeMap<InstanceId, Instance>,
+    /// Removed instances that only their own hosts vouch for, with their services. Without a waiver they are not in `removed`.
+    pub unconfirmed: BTreeMap<InstanceId, ServiceName>,
     /// Declared instances that still run on other ports, with these ports; see [`Platform::with_observed`].
     pub running_elsewhere: BTreeMap<InstanceId, Instance>,
     /// The instances of external roles.

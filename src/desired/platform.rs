@@ -53,6 +53,7 @@ pub(super) fn render(
         hosts,
         declared: instances,
         removed: BTreeMap::new(),
+        unconfirmed: BTreeMap::new(),
         running_elsewhere: BTreeMap::new(),
         external: neighbours.external,
         observed_certificates: BTreeMap::new(),

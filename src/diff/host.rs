@@ -40,7 +40,7 @@ pub(super) fn compare(
         description(platform, host, observed, changes);
         software(host, observed, changes);
     }
-    left_behind(host, observed, changes);
+    left_behind(platform, host, observed, changes);
     changes.extend(kernel::compare(host, instances, observed));
     changes.extend(packages::compare(host, instances, observed));
     for wanted in instances {
@@ -152,14 +152,14 @@ fn begun(host: &DesiredHost, observed: &HostObservation) -> BTreeSet<String> {
     parts.filter(|name| !observed.artifacts.contains(name)).map(|name| format!("install/.tmp-{name}")).collect()
 }
 
-fn left_behind(host: &DesiredHost, observed: &HostObservation, changes: &mut Vec<Change>) {
+fn left_behind(platform: &Platform, host: &DesiredHost, observed: &HostObservation, changes: &mut Vec<Change>) {
     let begun = begun(host, observed);
     let mut paths: Vec<String> = observed.debris.iter().filter(|path| !begun.contains(*path)).cloned().collect();
     if !paths.is_empty() {
         paths.sort();
         changes.push(Change::Debris { host: host.name.clone(), paths });
     }
-    for (name, record) in &observed.undo {
+    for (name, record) in observed.undo.iter().filter(|(_, record)| record.belongs_on(&host.name, platform)) {
         changes.push(Change::UndoLeft {
             service: record.service.clone(),
             host: host.name.clone(),

@@ -2,6 +2,7 @@
 //! [`Unseen`], never a guess.
 
 mod answer;
+mod claims;
 mod disks;
 mod durations;
 mod extract;
@@ -29,10 +30,12 @@ mod strangers;
 mod template_keys;
 mod tls;
 mod traces;
+mod unchanged;
 mod verdict;
 mod zone_loss;
 
 pub use answer::{ANSWER_LIMIT, BadAnswer};
+pub use claims::{ClaimCheck, VerifyChain, claim_name};
 pub use disks::{DataCopy, DiskFacts};
 pub use durations::{Durations, Typical};
 pub use extract::{Extract, format_of};
@@ -59,6 +62,7 @@ pub use snapshot::{BadSnapshot, Snapshot};
 pub use strangers::Adoption;
 pub use tls::{TlsFiles, TlsObservation};
 pub use traces::{DestroyRecord, Traces};
+pub use unchanged::UnchangedFiles;
 pub use verdict::{Doubt, Truth, Verdict};
 pub use zone_loss::{ZoneLoss, lasting_rules, zone_losses};
 
@@ -80,6 +84,9 @@ pub struct Inventory {
     /// Durations of actions in earlier runs. They don't influence the plan.
     #[serde(default, skip_serializing_if = "Durations::is_empty")]
     pub durations: Durations,
+    /// Whether it comes from a snapshot that was taken with other files, and so answers the questions of those.
+    #[serde(skip)]
+    pub is_of_other_files: bool,
 }
 
 impl Inventory {

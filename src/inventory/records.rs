@@ -1,7 +1,8 @@
 //! Records of runs on a host: who has its lock, holds, and settings to put back.
 
 use super::printable::printable;
-use crate::model::{Digest, HostName, InstanceId, Name, ServiceName};
+use crate::desired::Platform;
+use crate::model::{Digest, Hook, HostName, InstanceId, Module, Name, ServiceName};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
@@ -128,7 +129,39 @@ pub struct SettingTrial {
     pub is_put_back: bool,
 }
 
+impl SettingTrial {
+    /// Whether a setting is the `undo` of the written one, or else that live setting itself.
+    fn is_taken_back_by(&self, setting: &Name, module: &Module) -> bool {
+        let undo = module.settings.get(&self.written).and_then(|written| written.undo.as_ref());
+        let live = module.live.iter().find(|live| live.setting == self.written && (self.of_instance || !live.each));
+        undo.or(live.map(|live| &live.setting)) == Some(setting)
+    }
+}
+
+/// Whether restarts or drains of a module's instances change a setting, and put it back.
+fn is_changed_for_a_while(module: &Module, name: &Name) -> bool {
+    let rolling = &module.rolling;
+    let of_restarts = [&rolling.before_stop, &rolling.after_ready, &rolling.after_healthy];
+    let mut hooks = of_restarts.into_iter().chain(module.tls.iter().map(|tls| &tls.reload)).flatten();
+    let mut of_drains = module.drain.iter().flat_map(|drain| &drain.sets);
+    hooks.any(|hook| matches!(hook, Hook::Set { setting, .. } if setting == name))
+        || of_drains.any(|set| set.put_back && set.setting == *name)
+}
+
 impl UndoRecord {
+    /// Whether a run could have left it on this host. Only then is its value written, with the service's administrator login.
+    pub fn belongs_on(&self, host: &HostName, platform: &Platform) -> bool {
+        let Some(instance) = platform.instance(&self.instance) else { return false };
+        let is_changed_by_runs = match &self.trial {
+            Some(trial) => {
+                platform.declared.contains_key(&self.instance)
+                    && trial.is_taken_back_by(&self.setting, &instance.module)
+            }
+            None => is_changed_for_a_while(&instance.module, &self.setting),
+        };
+        self.instance.host == *host && instance.service == self.service && is_changed_by_runs
+    }
+
     /// The instance that has the setting; `None` if the whole service has it.
     pub fn owner(&self) -> Option<&InstanceId> {
         self.trial.as_ref().filter(|trial| trial.of_instance).map(|_| &self.instance)

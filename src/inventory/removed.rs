@@ -2,6 +2,7 @@
 //! have no rendered files. Also declared instances that still run on other ports: they are probed there until they are
 //! switched.
 
+use super::claims::{ClaimCheck, RemovedClaim, claim_name};
 use super::{InstanceObservation, Inventory, Observation, ProcessObservation};
 use crate::desired::{About, DesiredHost, DesiredProcess, DesiredService, Instance, Platform};
 use crate::expr::{Context, SharedValue};
@@ -44,11 +45,20 @@ impl Platform {
     }
 
     /// Adds the observed instances that the declaration does not have: removed ones, and those that run on other ports.
-    /// `find` reads a module that no role uses.
+    /// `find` reads a module that no role uses. Without `check` all hosts are believed, which suits made-up observations only.
     #[must_use]
-    pub fn with_observed(self, inventory: &Inventory, find: FindModule<'_>) -> Self {
+    pub fn with_observed(self, inventory: &Inventory, find: FindModule<'_>, check: Option<ClaimCheck<'_>>) -> Self {
         let mut platform = self.keep_recorded_restart_generations(inventory);
-        let Undeclared { removed, running_elsewhere } = platform.undeclared(inventory, find);
+        let Undeclared { mut removed, running_elsewhere } = platform.undeclared(inventory, find);
+        if let Some(ClaimCheck { waived, verify }) = check {
+            let lacks_evidence =
+                |instance: &&Instance| RemovedClaim { platform: &platform, inventory, instance }.lacks_evidence(verify);
+            platform.unconfirmed =
+                removed.values().filter(lacks_evidence).map(|one| (one.id.clone(), one.service.clone())).collect();
+            removed.retain(|id, one| {
+                !platform.unconfirmed.contains_key(id) || waived.contains(&claim_name(&one.service, &id.host))
+            });
+        }
         for instance in removed.values() {
             platform.services.entry(instance.service.clone()).or_insert_with(|| DesiredService {
                 name: instance.service.clone(),
@@ -102,7 +112,7 @@ impl Platform {
         let (name, service) = (ModuleName::new(&about.module).ok()?, ServiceName::new(&about.service).ok()?);
         let module = self.module_of(&service, &name, find)?;
         let version = observed.version_of(&module).or_else(|| Version::parse(&about.version).ok())?;
-        let params = self.params_from(&about, &module);
+        let params = self.params_from(&about, &id.role, &service);
         let ports = about.ports.iter().filter_map(|(name, port)| Some((Name::new(name).ok()?, *port))).collect();
         let (prefix, role) = (&host.prefix, &id.role);
         let (conf, data, log) =
@@ -156,13 +166,13 @@ impl Platform {
     }
 
     /// The parameters in an `about.json`. The host must not choose the secrets that we send it, so only those of
-    /// declared instances of the module count.
-    fn params_from(&self, about: &About, module: &Module) -> IndexMap<Name, Value> {
+    /// its role count, or those of its service if the whole role is removed.
+    fn params_from(&self, about: &About, role: &RoleId, service: &ServiceName) -> IndexMap<Name, Value> {
         let text = |(name, text): (&String, &String)| Some((Name::new(name).ok()?, Value::Text(text.clone())));
         let secret = |(name, secret): (&String, &String)| {
             let (name, value) = (Name::new(name).ok()?, Value::Secret(SecretRef(secret.clone())));
-            let mut declared =
-                self.declared.values().filter(|declared| declared.module.name.value == module.name.value);
+            let has_role = self.declared_members(service).any(|member| member.id.role == *role);
+            let mut declared = self.declared_members(service).filter(|member| !has_role || member.id.role == *role);
             declared.any(|declared| declared.params.get(&name) == Some(&value)).then_some((name, value))
         };
         about.texts.iter().filter_map(text).chain(about.secrets.iter().filter_map(secret)).collect()
@@ -244,7 +254,7 @@ mod tests {
         if !is_declared {
             now.declared.remove(&gone);
         }
-        let now = now.with_observed(&inventory, &|_| None);
+        let now = now.with_observed(&inventory, &|_| None, None);
         let one = now.running_elsewhere.get(&gone).or_else(|| now.removed.get(&gone)).expect("it is there");
         assert_eq!(one.ports.values().collect::<Vec<_>>(), [&4711]);
         let secrets = one.params.values().filter_map(|value| match value {
@@ -255,7 +265,7 @@ mod tests {
     }
 
     #[test]
-    fn a_host_gets_no_secret_by_naming_it() {
+    fn a_member_gets_no_other_secret_by_naming_it() {
         for is_declared in [true, false] {
             assert_eq!(secrets_after("ours", is_declared), ["ours".to_owned()].into());
             assert_eq!(secrets_after("another", is_declared), BTreeSet::new());

@@ -1,7 +1,7 @@
 //! Snapshots: observations in a file, for a plan on a machine without access to the hosts. A snapshot may have been
 //! edited by hand.
 
-use super::{Inventory, printable};
+use super::{Inventory, UnchangedFiles, printable};
 use crate::certificates::OpenedFiles;
 use crate::model::{Digest, Name};
 use serde::de::{DeserializeSeed, Deserializer, MapAccess, SeqAccess, Visitor};
@@ -26,6 +26,9 @@ pub struct Snapshot {
     pub opened: OpenedFiles,
     /// The observations.
     pub inventory: Inventory,
+    /// What the hosts did not send, because it was as declared.
+    #[serde(default, skip_serializing_if = "UnchangedFiles::is_empty")]
+    pub unchanged: UnchangedFiles,
 }
 
 /// Why a text can't be used as a snapshot.
@@ -54,7 +57,14 @@ struct SnapshotHead {
 impl Snapshot {
     /// A snapshot in the current format.
     pub fn new(cluster: Name, secrets: BTreeMap<String, Digest>, inventory: Inventory) -> Self {
-        Self { format: FORMAT, cluster, secrets, opened: OpenedFiles::default(), inventory }
+        Self {
+            format: FORMAT,
+            cluster,
+            secrets,
+            opened: OpenedFiles::default(),
+            inventory,
+            unchanged: UnchangedFiles::default(),
+        }
     }
 
     /// The same with the facts of the users' own keys.

@@ -17,7 +17,7 @@ pub use declared::check_authorities;
 pub use own::{OwnCertificates, RecordedSecrets, key_secrets};
 pub use own_key::{OwnKey, UnreadableKey};
 pub use request::CertificateOrder;
-pub use signers::Signers;
+pub use signers::{Signers, is_valid_chain};
 
 /// Why no certificate was made.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

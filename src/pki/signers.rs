@@ -97,6 +97,11 @@ fn checked_chain(
     Ok(chain)
 }
 
+/// Whether a chain that was signed for a node leads to one of these CAs, and is valid at a time in seconds since 1970.
+pub fn is_valid_chain(chain: &[Certificate], cas: &[Certificate], time: u64) -> bool {
+    verify(chain, cas, time).is_ok()
+}
+
 /// Verifies signatures, dates and constraints as a TLS server does for a client, which needs no name.
 fn verify(chain: &[Certificate], cas: &[Certificate], time: u64) -> Result<(), String> {
     let der = |certificate: &Certificate| CertificateDer::from(certificate.der().to_vec());

@@ -99,7 +99,12 @@ impl<'a> ProbeScope<'a> {
 
     /// The scope with the instances of the service that a probe names in `of`; `None` for a probe of the service itself.
     fn of_used_service(&self, probe: &Probe) -> Option<Self> {
-        let asking = self.subject.or(self.members.first().copied())?;
+        // The names in an `about.json` come from a host, and must not shape what is written to another service.
+        let declared = self.members.iter().find(|member| self.platform.declared.contains_key(&member.id));
+        let mut asking = self.subject.or(declared.or(self.members.first()).copied())?;
+        if self.platform.running_elsewhere.get(&asking.id).is_some_and(|reported| std::ptr::eq(reported, asking)) {
+            asking = self.platform.declared.get(&asking.id)?;
+        }
         let name = asking.used_service(probe.of.as_ref()?)?;
         let ours = self.platform.services.get(&name).into_iter().flat_map(|service| &service.instances);
         let mut members: Vec<_> = ours.filter_map(|id| self.running.now(self.platform, id)).collect();

@@ -55,7 +55,7 @@ fn platform(instead: &BTreeMap<String, String>) -> Arc<Platform> {
         let Some(Observation::Seen(host)) = inventory.hosts.get_mut(&one.id.host) else { continue };
         host.instances.get_mut(one.id.role.as_str()).expect("it is there").about = Some(one.about());
     }
-    Arc::new(platform.with_observed(&inventory, &|_| None))
+    Arc::new(platform.with_observed(&inventory, &|_| None, None))
 }
 
 /// Answers as they are in the files.

@@ -56,7 +56,7 @@ pub(crate) async fn look(cluster: &SimCluster, platform: &mut Platform) -> Inven
     let find = |name: &es_cluster::model::ModuleName| {
         known.services.values().map(|one| &one.module).find(|module| module.name.value == *name).cloned()
     };
-    *platform = platform.clone().with_observed(&inventory, &find);
+    *platform = platform.clone().with_observed(&inventory, &find, None);
     observe(cluster, platform).await
 }
 

@@ -24,6 +24,7 @@ mod backups;
 mod bad;
 mod by_version;
 mod certificates;
+mod claims;
 mod cli;
 mod declarations;
 mod deletions;

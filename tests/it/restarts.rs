@@ -46,7 +46,7 @@ fn texts(file: &str, format: &str, template: &str) -> Texts {
 
 /// The plan from an observed platform to the declared one.
 fn planned(wanted: Platform, inventory: &Inventory) -> Plan {
-    let wanted = wanted.with_observed(inventory, &|_| None);
+    let wanted = wanted.with_observed(inventory, &|_| None, None);
     plan(&PlanInput { platform: &wanted, inventory, options: &PlanOptions::default() }).0
 }
 

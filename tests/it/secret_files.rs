@@ -2,6 +2,7 @@
 
 use crate::cli::{Did, folder};
 use crate::pinned_modules::esplan;
+use crate::saved::Sandbox;
 use es_cluster::model::Secret;
 use std::fs;
 use tempfile::TempDir;
@@ -92,4 +93,26 @@ fn a_value_that_cannot_be_read_or_written_is_refused_and_not_shown() {
         let did = observe(&folder, bytes);
         assert!(did.code == 1 && did.stderr.contains(cause) && !did.stderr.contains("sesame"), "{did:?}");
     }
+}
+
+#[test]
+fn a_command_runs_only_for_a_used_secret_and_never_with_a_snapshot() {
+    let sandbox = Sandbox::with_a_secret();
+    let source = |mark: &str| format!(r#""sh" "-c" "touch {mark}; echo of-{mark}" from="command""#);
+    let secrets =
+        format!("{} {{ previous {}; }}\nsecret \"spare\" {}", source("used"), source("earlier"), source("unused"));
+    sandbox.edit("cluster.kdl", r#""key.txt" from="file""#, &secrets);
+    let commands_of = |args: &[&str]| {
+        let did = sandbox.run("esplan", args);
+        assert_eq!(did.code, 0, "{did:?}");
+        let has_run = |mark: &&str| fs::remove_file(sandbox.path(mark)).is_ok();
+        (["used", "earlier", "unused"].into_iter().filter(has_run).collect::<Vec<_>>().join(" "), did.stderr)
+    };
+    assert_eq!(commands_of(&["observe", "--out", "snapshot.json"]).0, "used earlier");
+    assert_eq!(commands_of(&["--observed", "snapshot.json"]).0, "");
+    sandbox.edit("cluster.kdl", &source("used"), r#""key.txt" from="file""#);
+    assert_eq!(commands_of(&["--observed", "snapshot.json"]).0, "", "`previous` of a secret that has a value");
+    sandbox.edit("cluster.kdl", "password \"key\"", "password \"spare\"");
+    let (commands, warning) = commands_of(&["--observed", "snapshot.json"]);
+    assert!(commands.is_empty() && warning.contains("\"spare\" is not in snapshot.json"), "{commands} {warning}");
 }

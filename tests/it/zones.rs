@@ -90,7 +90,7 @@ fn awareness_waits_until_every_node_has_its_zone() {
 #[test]
 fn awareness_waits_for_the_removal_of_a_node_without_a_zone() {
     let inventory = running(&declared("----", SEARCH), Value::Null);
-    let platform = declared("abc-", r#"opensearch on="node[1-3]""#).with_observed(&inventory, &|_| None);
+    let platform = declared("abc-", r#"opensearch on="node[1-3]""#).with_observed(&inventory, &|_| None, None);
     let plan = planned(&platform, &inventory, &PlanOptions::default());
     assert!(plan.steps.iter().flat_map(|step| step.kind.rolls()).any(|roll| roll.instance.host.as_str() == "node4"));
     assert_eq!(course(&plan), ["roll", "\"zone\""]);

@@ -111,6 +111,7 @@ mod ssh;
 mod story;
 mod systemd;
 mod tools;
+mod trust;
 mod units;
 mod upgrade;
 mod valkey;

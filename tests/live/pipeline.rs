@@ -91,6 +91,7 @@ impl<'a> Runner<'a> {
             ("GITHUB_STEP_SUMMARY", file("summary.md")),
             ("NUMBER", "7".to_owned()),
             ("CI_MERGE_REQUEST_IID", "7".to_owned()),
+            ("CI_DEFAULT_BRANCH", "main".to_owned()),
             ("TOKEN", "token".to_owned()),
         ];
         Self { lab, programs, env }
@@ -140,6 +141,24 @@ impl<'a> Runner<'a> {
         {
             let _ = fs::remove_file(self.lab.controller.join(name));
         }
+    }
+
+    /// Takes a snapshot, and plans a merge request that adds a secret's command. Returns the arguments of the forge's program.
+    fn review(&self, snapshot: &[Script], review: &[Script]) -> String {
+        let job = self.run(snapshot);
+        assert_eq!(job.code, 0, "{job:?}");
+        let merged = self.read("cluster.kdl");
+        self.lab.edit("roles {", "secret \"word\" \"touch\" \"ran\" from=\"command\"\nroles {");
+        self.lab.edit("databases 16", "password \"word\"");
+        let job = self.run(review);
+        assert_eq!(job.code, 0, "{job:?}");
+        assert!(self.read("plan.md").contains("redis.conf") && !self.lab.controller.join("ran").exists());
+        assert!(self.read("plan.md").contains("this plan may lack steps"));
+        let said = self.read("said");
+        self.lab.write(&merged);
+        fs::remove_file(self.lab.controller.join("snapshot.json")).expect("a snapshot");
+        self.clean();
+        said
     }
 
     /// Checks the files that a plan with changes leaves for people and for the apply.
@@ -197,7 +216,6 @@ fn the_pipelines_of_the_documentation_work_as_they_stand() {
     assert_eq!(runner.read("output"), "code=2\n", "what the apply asks for");
     assert!(text(&github["jobs"]["apply"]["if"]).contains("needs.plan.outputs.code == '2'"));
     assert!(runner.read("summary.md").starts_with("### "));
-    assert!(runner.read("said").contains("plan.md"), "the comment was posted");
     let job = runner.run(&apply);
     assert_eq!(job.code, 0, "{job:?}");
     runner.applied();
@@ -206,9 +224,12 @@ fn the_pipelines_of_the_documentation_work_as_they_stand() {
     assert_eq!(job.code, 0, "{job:?}");
     runner.clean();
 
+    let gitlab = pipeline("gitlab.yml");
+    assert!(runner.review(&steps(&github["jobs"]["snapshot"]), &steps(&github["jobs"]["review"])).contains("plan.md"));
+    assert!(runner.review(&scripts(&gitlab["snapshot"]), &scripts(&gitlab["review"])).contains("**Changes:**"));
+
     // A change, on the other forge.
     lab.edit("databases 16", "databases 17");
-    let gitlab = pipeline("gitlab.yml");
     let (plan, apply) = (scripts(&gitlab["plan"]), scripts(&gitlab["apply"]));
     let kept: Vec<String> = list(&gitlab["plan"]["artifacts"]["paths"]).iter().map(text).collect();
     assert!(kept.contains(&text(&gitlab["plan"]["artifacts"]["reports"]["junit"])), "{kept:?}");
@@ -216,7 +237,6 @@ fn the_pipelines_of_the_documentation_work_as_they_stand() {
     assert_eq!(job.code, 2, "{job:?}");
     assert_eq!(gitlab["plan"]["allow_failure"]["exit_codes"], serde_json::json!([2]));
     runner.left_a_plan(&kept);
-    assert!(runner.read("said").contains("**Changes:**"), "the comment was posted");
     let job = runner.run(&apply);
     assert_eq!(job.code, 0, "{job:?}");
     runner.applied();

@@ -49,7 +49,8 @@ impl<'a> UndoLog<'a> {
     pub(crate) fn new(run: &'a Run<'a>) -> Self {
         let log = Self { run, open: Mutex::default(), alone: tokio::sync::Mutex::default() };
         for (host, observation) in &run.inventory.hosts {
-            for (name, record) in observation.seen().into_iter().flat_map(|seen| &seen.undo) {
+            let records = observation.seen().into_iter().flat_map(|seen| &seen.undo);
+            for (name, record) in records.filter(|(_, record)| record.belongs_on(host, run.platform)) {
                 log.note(host.clone(), name.clone(), record.clone());
             }
         }

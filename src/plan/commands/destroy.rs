@@ -10,7 +10,7 @@ use crate::desired::{DesiredHost, Instance};
 use crate::graph::{self, TierOrder};
 use crate::inventory::{HostObservation, InstanceObservation, ProcessObservation, Running};
 use crate::model::{HostName, InstanceId, RequirementKind, RoleId};
-use crate::plan::rules::Safety;
+use crate::plan::rules::{Safety, claims};
 use crate::plan::sequence::{Sequence, StepDraft};
 use crate::plan::service::roll;
 use crate::plan::steps::{backups, descriptions};
@@ -26,6 +26,7 @@ pub(super) fn plan(input: &PlanInput<'_>, purge_data: bool) -> (Plan, PlanReport
     for host in input.platform.hosts.keys().filter(|host| !input.options.without.contains(*host)) {
         platform_rules::refuse_unobserved(input, host, &mut safety);
     }
+    claims::refuse_unconfirmed(input, &mut safety);
     backups::refuse_deletable_folders(input, &mut safety);
     descriptions::warn_of_undeclared_hosts(input, &mut safety);
     let hosts: Vec<DoomedHost<'_>> =

@@ -62,7 +62,7 @@ pub(super) fn converge(input: &PlanInput<'_>, mut safety: Safety) -> (Plan, Plan
     let needs = requirements::requirement_checks(input);
     requirements::judge(&needs, &steps, &mut safety);
     objections::judge(input, &steps, &mut safety);
-    settings::warn_of_unknown(input, &changes, &mut safety);
+    settings::warn_of_unknown(input, &mut safety);
     settings::refuse_irreversible(input, &changes, &mut safety);
     let plan = PlanParts { steps, changes, diffs, later }.into_plan(input, safety);
     (plan, PlanReport { notes, needs, failed_changes, ..PlanReport::default() })

@@ -5,18 +5,21 @@ use crate::inventory::{Doubt, Observation, Truth};
 use crate::model::{HostName, ServiceName};
 use crate::plan::known::Known;
 use crate::plan::rules::{
-    Safety, adoptions, certificates, data, disks, failed_rules, hosts, requests, singleton, unanswered,
+    Safety, adoptions, certificates, claims, data, disks, failed_rules, hosts, requests, singleton, unanswered,
     unfinished_maintenance, versions,
 };
 use crate::plan::service::{membership, removal};
 use crate::plan::steps::{deletions, descriptions, unfinished_destroy};
-use crate::plan::{PlanInput, Refusal, Request};
+use crate::plan::{PlanInput, Refusal, Request, Warning};
 use std::collections::BTreeSet;
 
 pub(in crate::plan) fn judge(known: &Known<'_>, safety: &mut Safety) {
     unfinished_destroy::judge(&known.input, safety);
     unfinished_maintenance::warn(&known.input, safety);
     descriptions::judge(&known.input, safety);
+    claims::refuse_unconfirmed(&known.input, safety);
+    claims::warn_of_foreign_undo(&known.input, safety);
+    warn_of_preview(&known.input, safety);
     unobserved_hosts(known, safety);
     unprobed_instances(known, safety);
     unanswered::judge(known, safety);
@@ -39,8 +42,18 @@ pub(in crate::plan) fn judge_hold_command(known: &Known<'_>, safety: &mut Safety
     unfinished_destroy::judge(&known.input, safety);
     unobserved_hosts(known, safety);
     if known.input.options.request == Some(Request::Stop) {
+        claims::refuse_unconfirmed(&known.input, safety);
         unprobed_instances(known, safety);
         unanswered::judge(known, safety);
+    }
+}
+
+fn warn_of_preview(input: &PlanInput<'_>, safety: &mut Safety) {
+    if input.inventory.is_of_other_files {
+        let message = "this plan may lack steps, because the snapshot was taken with other files: settings inside running \
+                       services (such as topics, accounts, permissions and index templates) and the values of secrets were \
+                       compared with those; read the diff of your files for such changes";
+        safety.warn(Warning::PREVIEW, message.to_owned());
     }
 }
 

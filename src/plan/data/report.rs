@@ -31,6 +31,10 @@ impl Warning {
     pub const FAILED_CHANGE: &str = "failed-change";
     /// A host had roles at the last apply, and is missing from the file.
     pub const UNDECLARED_HOST: &str = "undeclared-host";
+    /// A host has an undo record that no run would have left there.
+    pub const FOREIGN_UNDO: &str = "foreign-undo";
+    /// The plan is made from a snapshot that was taken with other files.
+    pub const PREVIEW: &str = "preview";
 }
 
 /// One thing that the plan does not do, or does later.

@@ -5,6 +5,7 @@
 pub(super) mod adoptions;
 pub(super) mod budget;
 pub(super) mod certificates;
+pub(super) mod claims;
 pub(super) mod data;
 pub(super) mod disks;
 pub(super) mod failed_rules;

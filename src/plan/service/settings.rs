@@ -242,8 +242,8 @@ pub(in crate::plan) fn refuse_irreversible(input: &PlanInput<'_>, changes: &[Cha
     }
 }
 
-/// Warns of settings that could not be read, and of those that can't be restored.
-pub(in crate::plan) fn warn_of_unknown(input: &PlanInput<'_>, changes: &[Change], safety: &mut Safety) {
+/// Warns of settings that could not be read.
+pub(in crate::plan) fn warn_of_unknown(input: &PlanInput<'_>, safety: &mut Safety) {
     for (name, answers) in &input.inventory.services {
         let Some(service) = input.platform.services.get(name) else { continue };
         let mut warn = |owner: &dyn Display, answers: &BTreeMap<Name, Result<Value, String>>| {
@@ -257,13 +257,5 @@ pub(in crate::plan) fn warn_of_unknown(input: &PlanInput<'_>, changes: &[Change]
         };
         warn(name, &answers.settings);
         answers.own.iter().for_each(|(instance, answers)| warn(instance, answers));
-    }
-    for change in changes {
-        if let Change::UndoLeft { service, host, record, .. } = change
-            && !input.platform.services.contains_key(service)
-        {
-            let message = format!("{host}: the setting in {record} is not restored, because {service} is not declared");
-            safety.warn("undo-unknown", message);
-        }
     }
 }

@@ -96,3 +96,36 @@ fn leftover_settings_are_restored_before_any_rollout() {
         "undo store.moves.json on node2\n[Repair] start store-hot@node2: start ready after healthy\nstore converged\n"
     );
 }
+
+#[test]
+fn a_record_that_no_run_would_leave_on_its_host_gives_a_warning_and_no_step() {
+    let platform = platform_of(&example_roles());
+    let other = platform.declared.values().find(|one| one.service != service("store")).expect("another service");
+    let own = crate::inventory::UndoRecord {
+        service: service("store"),
+        instance: id("store-hot@node2"),
+        setting: name("moves"),
+        value: "all".into(),
+        trial: None,
+    };
+    let edited = |edit: &dyn Fn(&mut crate::inventory::UndoRecord)| {
+        let mut record = own.clone();
+        edit(&mut record);
+        record
+    };
+    let trial =
+        serde_json::json!({ "written": "moves", "of_instance": false, "value": 1, "since": 0, "is_put_back": false });
+    for (host, record) in [
+        ("node2", edited(&|record| record.trial = Some(serde_json::from_value(trial.clone()).expect("a trial")))),
+        ("node1", own.clone()),
+        ("node2", edited(&|record| record.setting = name("permissions"))),
+        ("node2", edited(&|record| record.instance = id("made-up@node2"))),
+        ("node2", edited(&|record| record.service = other.service.clone())),
+    ] {
+        let mut before = converged(&platform);
+        at(&mut before, host).undo.insert("planted.json".to_owned(), record.clone());
+        let (plan, _, text) = checked(&example_roles(), &before, &free());
+        assert_eq!(text, "", "{record:?}");
+        assert!(plan.warnings.iter().any(|warning| warning.message.contains("run/undo/planted.json is ignored")));
+    }
+}

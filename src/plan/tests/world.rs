@@ -246,6 +246,7 @@ pub(crate) fn platform_of(roles: &[RoleSpec]) -> Platform {
         hosts,
         declared: instances,
         removed: leaving,
+        unconfirmed: BTreeMap::new(),
         running_elsewhere: BTreeMap::new(),
         external: BTreeMap::new(),
         services,

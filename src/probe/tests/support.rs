@@ -201,6 +201,7 @@ pub(super) fn platform_of(module: Module, ports: &[u16]) -> Platform {
         observed_certificates: BTreeMap::new(),
         description: None,
         removed: BTreeMap::new(),
+        unconfirmed: BTreeMap::new(),
         running_elsewhere: BTreeMap::new(),
         external: BTreeMap::new(),
     }

@@ -2,6 +2,7 @@
 
 mod ca_change;
 mod mistakes;
+mod removed;
 mod renewal;
 mod signing;
 

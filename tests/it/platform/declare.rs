@@ -216,6 +216,7 @@ pub(crate) fn declare(spec: &Spec) -> Platform {
         observed_certificates: BTreeMap::new(),
         description: Some(Arc::new(description)),
         removed: BTreeMap::new(),
+        unconfirmed: BTreeMap::new(),
         running_elsewhere: BTreeMap::new(),
         external: BTreeMap::new(),
         metrics_files: BTreeMap::new(),

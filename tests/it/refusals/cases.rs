@@ -274,7 +274,7 @@ pub(super) fn leave(platform: &mut Platform, inventory: &mut Inventory, ids: &[&
         of(inventory, id.role.as_str(), id.host.as_str()).about = Some(one.about());
     }
     let find = |name: &_| MODULES.iter().find(|module| module.name.value == *name).cloned();
-    *platform = platform.clone().with_observed(inventory, &find);
+    *platform = platform.clone().with_observed(inventory, &find, None);
 }
 
 /// Options that plan without these hosts.

@@ -18,7 +18,7 @@ fn described(hosts: &[&'static str], text: &str) -> Platform {
         DescriptionOrigin { file: String::new(), modules: None, by: String::new(), from: String::new(), commit: None };
     let mut description =
         Description::new(platform.cluster.clone(), Digest::of(text.as_bytes()), origin, BTreeMap::new(), Vec::new());
-    description.record.set_instances(platform.declared.keys());
+    description.record.set_instances(platform.declared.values().map(|one| (&one.id, &one.service)));
     platform.description = Some(Arc::new(description));
     platform
 }

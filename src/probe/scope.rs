@@ -99,7 +99,8 @@ impl<'a> ProbeScope<'a> {
 
     /// The scope with the instances of the service that a probe names in `of`; `None` for a probe of the service itself.
     fn of_used_service(&self, probe: &Probe) -> Option<Self> {
-        // The names in an `about.json` come from a host, and must not shape what is written to another service.
+        // The names in an `about.json` come from a host, so the declared ones are preferred. A removed instance still asks
+        // with its own names if it is the subject, or if no declared member is left.
         let declared = self.members.iter().find(|member| self.platform.declared.contains_key(&member.id));
         let mut asking = self.subject.or(declared.or(self.members.first()).copied())?;
         if self.platform.running_elsewhere.get(&asking.id).is_some_and(|reported| std::ptr::eq(reported, asking)) {

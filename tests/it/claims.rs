@@ -161,7 +161,7 @@ fn a_rollout_does_not_restore_the_value_that_another_host_has_planted() {
         let (service, instance) = (member.service.clone(), member.id.clone());
         let record = UndoRecord { service, instance, setting: setting(), value: "planted".into(), trial: None };
         cluster.by_hand(&HostName::new("node3").expect("a name"), |machine| {
-            _ = machine.undo.insert("a.json".to_owned(), record)
+            _ = machine.undo.insert("a.json".to_owned(), record);
         });
         spec.services[1].roles[0].conf += 1;
         let applied = converge(&cluster, &redeclare(&cluster, &spec, &before), &How::default()).await;

@@ -50,9 +50,9 @@ pub(in crate::plan) fn judge_hold_command(known: &Known<'_>, safety: &mut Safety
 
 fn warn_of_preview(input: &PlanInput<'_>, safety: &mut Safety) {
     if input.inventory.is_of_other_files {
-        let message = "this plan may lack steps, because the snapshot was taken with other files: settings inside running \
-                       services (such as topics, accounts, permissions and index templates) and the values of secrets were \
-                       compared with those; read the diff of your files for such changes";
+        let message = "this plan may lack steps, because the files have changed since the snapshot: it may not show changes \
+                       to secrets or to settings inside running services (such as topics, accounts, permissions and index \
+                       templates); read the diff of your files";
         safety.warn(Warning::PREVIEW, message.to_owned());
     }
 }

@@ -19,8 +19,8 @@ pub(in crate::plan) fn refuse_unconfirmed(input: &PlanInput<'_>, safety: &mut Sa
                 "{host} reports the removed instance {id}, and no certificate or other host of {service} confirms it"
             );
             let help = format!(
-                "a waiver sends {host} the login of {service}, so make sure that it ran there; if it never did, look for an \
-                 intruder, and plan with --without {host}"
+                "if {service} never ran there, look for an intruder and plan with --without {host}; a waiver sends {host} \
+                 the login of {service}"
             );
             safety.refuse(&name, message, &help);
         }

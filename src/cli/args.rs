@@ -16,7 +16,7 @@ use std::path::PathBuf;
 #[command(after_help = "\
 Exit codes: 0 nothing to do (or shown), 1 error, 2 there are changes or an instance is not ready (with
 --detailed-exitcode), 3 a host or a setting could not be observed, 4 unhealthy (status), a gate does not hold (gates) or
-a failed change is held (with --detailed-exitcode), 7 refused by a safety rule.
+only a failed change is left (with --detailed-exitcode), 7 refused by a safety rule.
 
 Examples:
   esplan                               show the differences and the plan

@@ -317,8 +317,14 @@ pub fn try_signal(pid: u32, name: &str) -> bool {
 
 /// Whether a process exists and is not a zombie.
 pub fn alive(pid: u32) -> bool {
-    fs::read_to_string(format!("/proc/{pid}/stat"))
-        .is_ok_and(|stat| stat.rsplit(')').next().is_some_and(|rest| !rest.trim_start().starts_with('Z')))
+    start_time(pid).is_some()
+}
+
+/// When a living process started, in clock ticks since the boot. During a long test another process can get its id.
+pub fn start_time(pid: u32) -> Option<u64> {
+    let stat = fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
+    let fields: Vec<&str> = stat.rsplit(')').next()?.split_whitespace().collect();
+    (*fields.first()? != "Z").then(|| fields[19].parse().expect("a start time"))
 }
 
 /// Waits until a condition holds; fails the test when it does not within the limit.

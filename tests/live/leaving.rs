@@ -2,7 +2,7 @@
 //! messages are produced.
 
 use crate::clients::{self, Places};
-use crate::lab::{Lab, alive};
+use crate::lab::{Lab, start_time};
 use crate::load::{Load, Watched};
 use crate::look;
 use crate::masters;
@@ -132,10 +132,11 @@ fn leaves(lab: &Lab, wider: &Places) {
         assert_ne!(shards(&data(lab, "node3", role)), [""; 0], "{role} has data before its removal");
     }
     assert_ne!(partitions(&data(lab, "node3", "kafka")), [""; 0], "kafka has data before its removal");
-    let pids: Vec<u32> = wider.running(3).into_iter().map(|role| lab.pid(role, "node3")).collect();
+    let pids = wider.running(3).into_iter().map(|role| lab.pid(role, "node3"));
+    let processes: Vec<(u32, u64)> = pids.map(|pid| (pid, start_time(pid).expect("it runs"))).collect();
     lab.esapply(&[]).expect(0);
-    for pid in pids {
-        assert!(!alive(pid), "process {pid} of the host that left");
+    for (pid, started) in processes {
+        assert_ne!(start_time(pid), Some(started), "process {pid} of the host that left");
     }
     let settings = look::json(&lab.address(1), 9200, "/_cluster/settings?flat_settings=true");
     assert!(settings["persistent"]["cluster.routing.allocation.exclude._name"].is_null(), "{settings}");

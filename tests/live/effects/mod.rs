@@ -7,7 +7,7 @@ mod seen;
 
 use crate::canary::{CLUSTER, converged, redis};
 use crate::checks::Checks;
-use crate::lab::{Lab, tried_cases, until};
+use crate::lab::{Lab, start_time, tried_cases, until};
 use crate::web::workers;
 use std::collections::BTreeMap;
 use std::fs;
@@ -39,10 +39,9 @@ fn table(module: &str) -> Vec<(String, String, String)> {
 }
 
 /// Pid and start time.
-fn identity(lab: &Lab, module: &str, host: &str) -> (u32, String) {
+fn identity(lab: &Lab, module: &str, host: &str) -> (u32, u64) {
     let pid = lab.pid(module, host);
-    let stat = fs::read_to_string(format!("/proc/{pid}/stat")).expect("it runs");
-    (pid, stat.rsplit(')').next().and_then(|rest| rest.split_whitespace().nth(19)).expect("a start time").to_owned())
+    (pid, start_time(pid).expect("it runs"))
 }
 
 /// Compares the plan for a change of each parameter alone with the table. Nothing is applied.

@@ -30,9 +30,25 @@ const APPS: [&str; 3] = ["app1", "app2", "app3"];
 const LINES_PER_SECOND: u32 = 100;
 const PATIENCE: Duration = Duration::from_mins(4);
 
+/// Statements by which an intruder on a shipper's host chooses ids: for the indexer, or in a document that looks finished.
+const FORGERY: &str = r#"      - set(log.attributes["uid"], "forged") where HasPrefix(log.body.string, "forged")
+      - set(log.attributes["index.day"], FormatTime(Now(), "%Y.%m.%d")) where HasPrefix(log.body.string, "finished")
+      - >-
+        set(log.body, {"id": "finished", "message": log.body.string}) where HasPrefix(log.body.string, "finished")
+"#;
+
+fn forge_ids(lab: &Lab) {
+    let path = lab.controller.join("modules/shipper/shipper.yaml");
+    let last = "      - delete_key(log.attributes, \"log.file.record_offset\")\n";
+    let template = fs::read_to_string(&path).expect("the template");
+    assert!(template.contains(last));
+    fs::write(path, template.replace(last, &format!("{last}{FORGERY}"))).expect("written");
+}
+
 fn converged(name: &str, text: &str) -> Lab {
     let lab = Lab::new(name, &text.replace("VERSIONS", VERSIONS));
     provide_collector(&lab);
+    forge_ids(&lab);
     lab.esplan(&["lock"]).expect(0);
     lab.esapply(&[]).expect(0);
     lab
@@ -42,7 +58,15 @@ fn converged(name: &str, text: &str) -> Lab {
 fn a_line_goes_from_a_file_through_kafka_to_the_index() {
     let text = SERVERS.replace("\"app[1-3]\" address=\"{network}.[2-4]\"", "app1 address=\"{network}.2\"");
     let lab = converged("flow", &text.replace("SHIPPER", &format!("shipper on=\"app1\" {{{SOURCES}}}")));
-    check_sources(&lab, "app1", &lab.address(2), &ask_open(&lab.address(1)));
+    let ask = ask_open(&lab.address(1));
+    check_sources(&lab, "app1", &lab.address(2), &ask);
+
+    // A repeated line makes no second document, and another text with the same id replaces nothing.
+    let lines = "forged evidence\nforged evidence\nforged excuse\nfinished proof\nfinished denial\n";
+    append(&log_folder(&lab, "app1").join("forged.log"), lines.as_bytes());
+    for word in ["denial", "proof", "excuse", "evidence"] {
+        assert_eq!(await_documents(&ask, &json!({"match": {"message": word}}), 1, PATIENCE).len(), 1, "{word}");
+    }
     lab.esplan(&["--detailed-exitcode"]).expect(0);
 }
 

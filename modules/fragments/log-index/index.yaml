@@ -45,6 +45,19 @@ processors:
         set(log.time, log.observed_time) where log.time_unix_nano < log.observed_time_unix_nano - 259200000000000
         or log.time_unix_nano > log.observed_time_unix_nano + 86400000000000
       - set(log.attributes["index.day"], FormatTime(log.time, "%Y.%m.%d"))
+      - set(log.attributes["index.uid"], log.body["id"])
+    # A sender chooses its id, and can send a record that looks changed already. With a hash of the text in the id, it can
+    # replace a document only by one with the same text, source and host.
+    - conditions:
+      - IsMap(log.body)
+      statements:
+      # A sender can repeat a key. Statements would read the first value, and the exporter the last.
+      - merge_maps(log.cache, log.body, "upsert")
+      - delete_key(log.cache, "id")
+      - set(log.body, log.cache)
+      - >-
+        set(log.body["id"], Concat([log.attributes["index.uid"], Substring(SHA256(Concat([log.body["source"], log.body["host"],
+        log.body["message"]], "\u001f")), 0, 32)], "-")) where log.attributes["index.uid"] != nil
 connectors:
   # The exporter calls a refused connection or a write block permanent. Behind this connector every error is tried again.
   failover/index:

@@ -4,14 +4,36 @@ use super::boot::BootOrder;
 use super::declaration::Declaration;
 use super::draft::{self, InstanceDraft};
 use super::software::ModuleSoftware;
-use super::supervisor::Supervisors;
-use super::{DesiredHost, Software, systemd};
+use super::supervisor::{self, SupervisordPaths, Supervisors};
+use super::{DesiredHost, Software, Supervisor, systemd};
 use crate::diag::Diagnostics;
 use crate::model::{HostName, InstanceId, RunAs};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 impl DesiredHost {
+    /// Paths of supervisord's files. With systemd: the default paths, where an old supervisord may still be.
+    pub fn supervisord(&self) -> SupervisordPaths {
+        match &self.supervisor {
+            Supervisor::Supervisord(own) => SupervisordPaths {
+                config: own.config_path.clone(),
+                socket: own.socket.clone(),
+                pidfile: own.pidfile.clone(),
+            },
+            Supervisor::Systemd => supervisor::usual_paths(&self.prefix),
+        }
+    }
+
+    /// Name of the unit that starts its instances at boot.
+    pub fn boot_unit(&self) -> String {
+        format!("{}.service", self.units)
+    }
+
+    /// Name of the unit of a role.
+    pub fn unit_of(&self, role: &str) -> String {
+        format!("{}:{role}.service", self.units)
+    }
+
     /// `USER` or `USER:GROUP` of a role's processes and files, if we are root: the role's own, or else the cluster's.
     /// Empty for the login user.
     pub fn account(&self, of_role: Option<&RunAs>) -> String {
@@ -57,6 +79,7 @@ pub(super) fn all(
             units: systemd::units(cluster, name),
             boot: None,
             idle: !busy.contains(name),
+            carries_description: host.carries_description,
         };
         desired.boot = boot.as_ref().filter(|_| !desired.idle).map(|boot| boot.boot(&desired));
         hosts.insert(name.clone(), desired);

@@ -206,6 +206,8 @@ pub struct DesiredHost {
     pub boot: Option<Boot>,
     /// It has no role, so it is not prepared.
     pub idle: bool,
+    /// Whether it carries the platform's description.
+    pub carries_description: bool,
 }
 
 /// The supervisor of a host's processes.
@@ -268,30 +270,6 @@ impl Supervisor {
             Self::Supervisord(own) => Some(own),
             Self::Systemd => None,
         }
-    }
-}
-
-impl DesiredHost {
-    /// Paths of supervisord's files. With systemd: the default paths, where an old supervisord may still be.
-    pub fn supervisord(&self) -> SupervisordPaths {
-        match &self.supervisor {
-            Supervisor::Supervisord(own) => SupervisordPaths {
-                config: own.config_path.clone(),
-                socket: own.socket.clone(),
-                pidfile: own.pidfile.clone(),
-            },
-            Supervisor::Systemd => supervisor::usual_paths(&self.prefix),
-        }
-    }
-
-    /// Name of the unit that starts its instances at boot.
-    pub fn boot_unit(&self) -> String {
-        format!("{}.service", self.units)
-    }
-
-    /// Name of the unit of a role.
-    pub fn unit_of(&self, role: &str) -> String {
-        format!("{}:{role}.service", self.units)
     }
 }
 

@@ -77,6 +77,9 @@ fn folders(host: &DesiredHost, instances: &[&Instance], observed: &HostObservati
     if !missing.is_empty() {
         changes.push(Change::Unprepared { host: host.name.clone(), missing });
     }
+    if observed.prepared && !observed.unprotected.is_empty() {
+        changes.push(Change::Unprotected { host: host.name.clone(), paths: observed.unprotected.clone() });
+    }
     let is = &observed.supervisor;
     let how = match &host.supervisor {
         Supervisor::Supervisord(_) if is.pid.is_none() => Some(SupervisorChange::Down),
@@ -94,7 +97,9 @@ fn folders(host: &DesiredHost, instances: &[&Instance], observed: &HostObservati
 fn description(platform: &Platform, host: &DesiredHost, observed: &HostObservation, changes: &mut Vec<Change>) {
     let Some(declared) = platform.description.as_ref().filter(|_| observed.prepared) else { return };
     let carried = observed.description.as_ref();
-    if carried.is_none_or(|record| record.meaning != declared.record.meaning) {
+    if !host.carries_description {
+        changes.extend(carried.map(|_| Change::UnwantedDescription { host: host.name.clone() }));
+    } else if carried.is_none_or(|record| record.meaning != declared.record.meaning) {
         let applied = carried.map(|record| AppliedDescription { by: record.by.clone(), at: record.at.clone() });
         changes.push(Change::Description { host: host.name.clone(), applied });
     }

@@ -53,6 +53,8 @@ pub enum Change {
     Boot { host: HostName, path: String, from: Option<Digest>, to: Option<Digest> },
     /// The host carries no description of the platform, or that of another state. `applied` says which.
     Description { host: HostName, applied: Option<AppliedDescription> },
+    /// The host carries a description, and is declared to have none.
+    UnwantedDescription { host: HostName },
     /// A software folder is missing.
     SoftwareMissing { host: HostName, folder: String, bytes: u64 },
     /// A software folder differs from its manifest.
@@ -167,6 +169,8 @@ pub enum Change {
     Overridden(Box<Override>),
     /// Left by an interrupted run.
     Debris { host: HostName, paths: Vec<String> },
+    /// Files of es_cluster whose owner or mode gives other users of the host too many rights.
+    Unprotected { host: HostName, paths: Vec<String> },
     /// A removed instance. `drained` says that its data has been moved away.
     Leaving { instance: InstanceId, service: ServiceName, running: bool, drained: bool },
     /// An undeclared instance that did not record enough to be removed.
@@ -278,12 +282,14 @@ impl Change {
             | Self::Supervisor { host, .. }
             | Self::Boot { host, .. }
             | Self::Description { host, .. }
+            | Self::UnwantedDescription { host }
             | Self::Kernel { host, .. }
             | Self::Packages { host, .. }
             | Self::SoftwareMissing { host, .. }
             | Self::SoftwareDamaged { host, .. }
             | Self::UndoLeft { host, .. }
             | Self::Debris { host, .. }
+            | Self::Unprotected { host, .. }
             | Self::Kept { host, .. }
             | Self::Orphan { host, .. } => Some(host),
             _ => self.instance().map(|instance| &instance.host),
@@ -328,6 +334,7 @@ impl Change {
             | Self::Supervisor { .. }
             | Self::Boot { .. }
             | Self::Description { .. }
+            | Self::UnwantedDescription { .. }
             | Self::Kernel { .. }
             | Self::Packages { .. }
             | Self::SoftwareMissing { .. }
@@ -335,6 +342,7 @@ impl Change {
             | Self::NotHealthy { .. }
             | Self::UndoLeft { .. }
             | Self::Debris { .. }
+            | Self::Unprotected { .. }
             | Self::Kept { .. }
             | Self::Orphan { .. } => None,
         }

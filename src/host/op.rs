@@ -29,7 +29,7 @@ pub enum Op {
     Provide { host: Arc<DesiredHost>, keep: BTreeMap<String, u64>, set: BTreeMap<String, u64> },
     /// Installs packages with the host's package manager.
     Install { host: Arc<DesiredHost>, packages: BTreeMap<String, BTreeSet<String>> },
-    /// Writes the platform's description in place of the one before.
+    /// Writes the platform's description in place of the one before; removes it from a host that is to carry none.
     Describe { host: Arc<DesiredHost>, description: Arc<Description> },
     /// Ends supervisord when the file does not declare it and no instance runs under it.
     Retire { host: Arc<DesiredHost> },

@@ -1,37 +1,41 @@
 //! The folders that es_cluster makes on a host, and the temporary files in them.
 
 use crate::desired::{DesiredHost, FilePlace, Instance};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// Folders of ours below every prefix, relative to it; `.` is the prefix itself.
 const OURS: [&str; 10] = [".", "bin", "conf", "data", "install", "log", "log/history", "run", "run/undo", "software"];
 
-/// Every needed folder, parents first, with its owner as [`DesiredHost::account`] gives it. Paths below the
-/// prefix are relative to it.
-pub fn folders(host: &DesiredHost, instances: &[Arc<Instance>]) -> BTreeMap<String, String> {
-    let mut folders: BTreeMap<String, String> = OURS.iter().map(|path| ((*path).to_owned(), String::new())).collect();
+/// Every needed folder, parents first, with the instance that it is for; `None` for ours. Paths below the prefix are
+/// relative to it.
+pub fn folders<'a>(host: &DesiredHost, instances: &'a [Arc<Instance>]) -> BTreeMap<String, Option<&'a Instance>> {
+    let mut folders: BTreeMap<_, _> = OURS.iter().map(|path| ((*path).to_owned(), None)).collect();
     let own = host.supervisor.supervisord().map(|own| below(host, &own.config_path));
     if let Some((folder, _)) = own.as_ref().and_then(|path| path.rsplit_once('/')) {
-        folders.insert(folder.to_owned(), String::new());
+        folders.insert(folder.to_owned(), None);
     }
     for instance in instances {
-        folders.insert(below(host, &instance.conf_dir), String::new());
-        let named = instance.context.get("dirs");
-        let others = named
-            .iter()
-            .filter_map(|dirs| dirs.as_object())
-            .flatten()
-            .filter_map(|(name, path)| (name != "conf").then(|| path.as_str())?);
-        for path in [instance.data_dir.as_str(), instance.log_dir.as_str()]
-            .into_iter()
-            .chain(instance.disks.all())
-            .chain(others)
-        {
-            folders.entry(below(host, path)).or_insert_with(|| host.account(instance.run_as.as_ref()));
+        folders.insert(below(host, &instance.conf_dir), None);
+        for path in folders_of(host, instance) {
+            folders.entry(path).or_insert(Some(instance.as_ref()));
         }
     }
     folders
+}
+
+/// The folders that belong to the user of an instance, parents first.
+pub fn folders_of(host: &DesiredHost, instance: &Instance) -> BTreeSet<String> {
+    let named = instance.context.get("dirs");
+    let named = named.iter().filter_map(|dirs| dirs.as_object()).flatten();
+    let others = named.filter_map(|(name, path)| (name != "conf").then(|| path.as_str())?);
+    let usual = [instance.data_dir.as_str(), instance.log_dir.as_str()];
+    usual.into_iter().chain(instance.disks.all()).chain(others).map(|path| below(host, path)).collect()
+}
+
+/// The instance that runs scheduled jobs. They run under the host's lock, so its user may open that.
+pub fn scheduler(instances: &[Arc<Instance>]) -> Option<&Instance> {
+    instances.iter().map(Arc::as_ref).find(|instance| instance.module.scheduled_jobs().is_some())
 }
 
 /// The path relative to the prefix; a path outside the prefix stays absolute.

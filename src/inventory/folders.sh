@@ -14,7 +14,7 @@ one_of() {
 # data_of ROLE GENERATION: sets $folders to the data folders, with blanks between. Declared paths have no blanks.
 data_of() {
     folders=
-    if [ -r "conf/$1/$2/es_cluster.folders" ]; then
+    if is_record "conf/$1/$2" es_cluster.folders; then
         while read -r kind path _; do [ "$kind" != data ] || folders="$folders $path"; done <"conf/$1/$2/es_cluster.folders"
     fi
     [ -n "$folders" ] || folders=data/$1
@@ -23,7 +23,7 @@ data_of() {
 # used_by ROLE: sets $folders to all data folders of the current generation, including those of parts
 used_by() {
     data_of "$1" current
-    [ -r "conf/$1/current/es_cluster.folders" ] || return 0
+    is_record "conf/$1/current" es_cluster.folders || return 0
     while read -r kind _ path _; do [ "$kind" != part ] || folders="$folders $path"; done <"conf/$1/current/es_cluster.folders"
 }
 
@@ -36,15 +36,16 @@ holds() {
     return 1
 }
 
-# is_older FOLDER ROLE: whether its content is an earlier or unfinished copy of the data of this instance
-is_older() {
-    for kind in copying moved; do
-        value=
-        [ -r "$1/.es_cluster-$kind" ] && { IFS= read -r value || :; } <"$1/.es_cluster-$kind"
-        [ "$value" != "$PWD $2" ] || return 0
-    done
-    return 1
+# has_mark FOLDER KIND TEXT: whether es_cluster has marked the folder. Reading a pipe in place of the mark would never end.
+has_mark() {
+    value=
+    [ -f "$1/.es_cluster-$2" ] && [ ! -L "$1/.es_cluster-$2" ] || return 1
+    { IFS= read -r value || :; } 2>/dev/null <"$1/.es_cluster-$2" || :
+    [ "$value" = "$3" ]
 }
+
+# is_older FOLDER ROLE: whether its content is an earlier or unfinished copy of the data of this instance
+is_older() { has_mark "$1" copying "$PWD $2" || has_mark "$1" moved "$PWD $2"; }
 
 # find_moves ROLE FOLDER…: compares the current data folders with new ones. Sets $moves to pairs of an old folder and
 # the new one that replaces it, with blanks between, and $unused to old folders without a replacement.
@@ -76,9 +77,7 @@ is_empty() {
 
 # is_made FOLDER: whether es_cluster made this folder outside the prefix, and another user has put nothing into it
 is_made() {
-    value=
-    [ -r "$1/.es_cluster-made" ] && { IFS= read -r value || :; } <"$1/.es_cluster-made"
-    [ "$value" = "$PWD" ] || return 1
+    has_mark "$1" made "$PWD" || return 1
     foreign=$(find "$1/." -maxdepth 1 ! -user "$(stat -c %u -- "$1")" ! -name '.es_cluster-*' 2>/dev/null | head -n 1)
     [ -z "$foreign" ]
 }

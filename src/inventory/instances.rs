@@ -28,6 +28,10 @@ pub(super) struct HostRecords {
     pub(super) uptime: u64,
     /// Numeric ids of the users that roles declare, by `USER` or `USER:GROUP`.
     pub(super) accounts: BTreeMap<String, u32>,
+    /// Numeric ids of the users of current generations, by role.
+    pub(super) users: BTreeMap<String, u32>,
+    /// Roles whose folders were being given to another user when a run ended.
+    pub(super) handing: BTreeSet<String>,
     /// Regular files by path below the prefix.
     pub(super) files: BTreeMap<String, FileObservation>,
     /// Holds by role.
@@ -137,6 +141,8 @@ impl HostRecords {
                     self.parts.entry(role).or_default().insert(name, folder.to_owned());
                 }
                 "crashes" => _ = self.crash_loops.insert(role, value.parse().map_err(|_| section.garbage(line))?),
+                "owner" => _ = self.users.insert(role, value.parse().map_err(|_| section.garbage(line))?),
+                "handing" => _ = self.handing.insert(role),
                 "moving" => _ = self.moving.insert(role),
                 "older" if value.starts_with('/') => self.older.entry(role).or_default().push(value.to_owned()),
                 "drained" => _ = self.drained.insert(role),

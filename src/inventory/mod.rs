@@ -40,7 +40,7 @@ pub use disks::{DataCopy, DiskFacts};
 pub use durations::{Durations, Typical};
 pub use extract::{Extract, format_of};
 pub use facts::{CLibrary, HostFacts};
-pub use folders::{below, folders, is_debris, temporary_names};
+pub use folders::{below, folders, folders_of, is_debris, scheduler, temporary_names};
 pub use hand_started::{FoundProcess, InstallationFiles, files_request, parse_seek, seek_request, version_in_paths};
 pub use heartbeats::{
     ArrivedHeartbeats, HeartbeatArrivals, HeartbeatRange, HeartbeatState, HostHeartbeats, WrittenHeartbeat,
@@ -55,7 +55,7 @@ pub use printable::{is_hidden, printable, visible};
 pub use readings::{DiskUse, ValueReading};
 pub use records::{CurrentRun, Hold, HoldKind, SettingTrial, UndoRecord};
 pub use removed::FindModule;
-pub use request::{BadPath, OBSERVE_FUNCTIONS, request};
+pub use request::{ACCOUNT_FUNCTIONS, BadPath, OBSERVE_FUNCTIONS, request};
 pub use same_settings::{Difference, difference, reads_the_same};
 pub use services::{GateAnswer, ServiceObservation};
 pub use snapshot::{BadSnapshot, Snapshot};
@@ -176,6 +176,9 @@ pub struct HostObservation {
     pub description: Option<DescriptionRecord>,
     /// Leftovers of interrupted runs: paths below the prefix of half-unpacked software and temporary files.
     pub debris: Vec<String>,
+    /// Paths below the prefix whose owner or mode lets another user hold the lock, or forge a record.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unprotected: Vec<String>,
 }
 
 impl HostObservation {

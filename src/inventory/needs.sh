@@ -166,6 +166,16 @@ need_finds() {
     [ ! -e "$3" ] && [ ! -L "$3" ] || say "found $1 $2"
 }
 
+# is_handed_over ROLE FOLDER OWNER: whether the next switch may give a folder to a new user without a waiver. A folder of
+# root may have the files of others, unless es_cluster made it. A link would change its owner alone.
+is_handed_over() {
+    [ "$uid" = 0 ] && [ ! -L "$2" ] || return 1
+    [ ! -e "run/$1.handing" ] || return 0
+    user_of "conf/$1/current" -
+    case $runs_as in -) return 1 ;; '') runs_as=root ;; esac
+    [ "$3" = "$(id -u -- "${runs_as%%:*}" 2>/dev/null)" ] && { [ "$3" != 0 ] || has_mark "$2" made "$PWD"; }
+}
+
 # need_disk ROLE FOLDER LOG USER: facts about a declared folder and its disk
 need_disk() {
     at=$2
@@ -174,6 +184,7 @@ need_disk() {
         owner=$(stat -L -c %u -- "$at")
         found=$uid
         { [ -z "$4" ] || [ "$uid" != 0 ]; } || user "$4" || found=
+        [ "$owner" = "$found" ] || ! is_handed_over "$1" "$at" "$owner" || found=$owner
         ! holds "$at" || { say "disk $2 holds" && { [ "$owner" = "$found" ] || say "disk $2 owner $owner"; }; }
         ! is_older "$at" "$1" || say "disk $2 older"
     fi

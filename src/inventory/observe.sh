@@ -175,7 +175,7 @@ process() {
 crash_loop() {
     if [ $# -ge 20 ]; then
         read -r since_boot _ </proc/uptime && [ $((${since_boot%.*} - ${20} / 100)) -lt 30 ] || return 0
-    elif [ ! -e "run/$role.proc" ] || [ ! -e "conf/$role/current/supervisor.conf" ]; then
+    elif [ ! -e "run/$role.proc" ] || [ ! -f "conf/$role/current/supervisor.conf" ]; then
         return 0
     fi
     restarts=0
@@ -216,7 +216,7 @@ instance() {
         [ -r "conf/$role/previous/software" ] &&
             while IFS= read -r value; do say "used $role $value"; done <"conf/$role/previous/software"
         for value in "conf/$role/previous/phase-"*; do
-            [ -e "$value" ] && say "phased $role"
+            is_record "conf/$role/previous" "${value##*/}" && say "phased $role"
         done
         value=
         [ -r "conf/$role/previous/restart-generation" ] &&
@@ -226,13 +226,16 @@ instance() {
             { IFS= read -r value || :; } <"conf/$role/current/restart-generation" && say "restart $role $value"
         [ -r "conf/$role/current/software" ] &&
             while IFS= read -r value; do say "uses $role $value"; done <"conf/$role/current/software"
-        [ -r "conf/$role/current/secrets" ] &&
+        user_of "conf/$role/current" -
+        case $runs_as in -) ;; '') say "owner $role 0" ;; *) ! user "$runs_as" || say "owner $role $found" ;; esac
+        [ -r "conf/$role/current/secrets" ] && [ -f "conf/$role/current/secrets" ] && [ ! -L "conf/$role/current/secrets" ] &&
             while IFS= read -r value; do say "sealed $role $value"; done <"conf/$role/current/secrets"
     fi
-    if [ -r "conf/$role/current/es_cluster.folders" ]; then
+    if is_record "conf/$role/current" es_cluster.folders; then
         while read -r kind name value _; do [ "$kind" != part ] || say "part $role $name $value"; done <"conf/$role/current/es_cluster.folders"
     fi
     [ -e "run/$role.moving" ] && say "moving $role"
+    [ -e "run/$role.handing" ] && say "handing $role"
     [ "$2" != "data/$role" ] && [ -e "data/$role/.es_cluster-moved" ] && say "older $role $PWD/data/$role"
     shift
     has_data "$@" && say "data $role"
@@ -371,14 +374,26 @@ files() {
     printf '%s\n' "$found"
 }
 
-# differs DECLARED-DIGEST PATH: prints the text of a file, unless it is as declared, or private to its owner
+# differs DECLARED-DIGEST PATH ROLE USER: prints the text of a file, unless it is as declared, or private to its owner
 differs() {
     # Shells match a pattern faster if it does not begin with a quoted part.
     case $nl$found$nl in *$nl$1"  $2$nl"*) return 0 ;; esac
     [ -f "$2" ] && [ -r "$2" ] || return 0
     case $(stat -c %a -- "$2") in *[4-7]?) ;; *) return 0 ;; esac
-    say "[content $2]"
-    hex "$2"
+    case $2 in
+        conf/*)
+            # The first name below the generation decides.
+            inside=${2#conf/*/current/}
+            is_record "${2%"/$inside"}" "${inside%%/*}" || return 0
+            say "[content $2]"
+            hex "$2"
+            ;;
+        *)
+            user_of "conf/$3/current" "$4"
+            digits=$(as_user "$runs_as" od -An -v -tx1 -N 262145 -- "$2" 2>/dev/null) || return 0
+            say "[content $2]${digits:+$nl}$digits"
+            ;;
+    esac
 }
 
 # extract ROLE DECLARED-GENERATION FILE SEPARATOR ALWAYS PATTERN…: prints the keys of a file that may hold secrets, and
@@ -388,7 +403,7 @@ differs() {
 extract() {
     folder=conf/$1/current section="[extract $1 $3]" separator=$4 always=$5
     file=$folder/$3
-    [ -f "$file" ] && [ -r "$file" ] && [ ! "$folder" -ef "conf/$1/$2" ] || return 0
+    [ -f "$file" ] && [ ! -L "$file" ] && [ -r "$file" ] && [ ! "$folder" -ef "conf/$1/$2" ] || return 0
     value=$(sha256sum <"$file")
     grep -qs "^${value%% *} " "$folder/secrets" "$folder/manifest" || return 0
     shift 5
@@ -489,6 +504,29 @@ records() {
         say "[undo $name]"
         hex "$file"
     done
+}
+
+# unprotected SCHEDULER USER ROLE…: prints the paths that `protect_lock` and `protect_generation` would change
+unprotected() {
+    say '[unprotected]'
+    runs_as=
+    [ -z "$1" ] || user_of "conf/$1/current" "$2"
+    [ ! -e run/lock ] || is_lock_protected "$runs_as" || say run/lock
+    shift 2
+    is_root || return 0
+    present=
+    for role; do
+        folder=conf/$role/current
+        [ -O "$folder" ] || continue
+        for name in secrets supervisor.conf; do
+            if [ -e "$folder/$name" ]; then
+                [ "$name" != secrets ] && [ ! -k "$folder" ] || present="$present $folder/$name"
+            elif [ -k "$folder" ]; then
+                say "$folder/$name"
+            fi
+        done
+    done
+    [ -z "$present" ] || for path in $(find $present -prune ! -user 0 2>/dev/null); do say "$path"; done
 }
 
 # debris FILE…: prints our temporary files: in our own folders, and these files beside placed ones

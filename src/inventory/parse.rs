@@ -52,6 +52,7 @@ pub fn parse(answer: &[u8], host: &DesiredHost, instances: &[Arc<Instance>]) -> 
             }
             "supervisor" => seen.supervisor = supervisor(section)?,
             "debris" => seen.debris = section.lines.iter().map(|line| (*line).to_owned()).collect(),
+            "unprotected" => seen.unprotected = section.lines.iter().map(|line| printable(line, 200)).collect(),
             "boot" => seen.init.enabled = section.lines.contains(&"enabled"),
             "blocked" => return Err(BadAnswer::Blocked { prefix: host.prefix.clone() }),
             "observation 1" | "end" => {}
@@ -159,7 +160,7 @@ fn is_boot_id(byte: u8) -> bool {
     byte.is_ascii_hexdigit() || byte == b'-'
 }
 
-/// Whether all needed folders exist with the right owner.
+/// Whether all needed folders exist with the right owner. A new user gets those of an instance only at its switch.
 fn prepared(
     host: &DesiredHost,
     instances: &[Arc<Instance>],
@@ -167,9 +168,14 @@ fn prepared(
     records: &HostRecords,
     own_uid: u32,
 ) -> bool {
-    let has_owner =
-        |(path, owner): (&String, &String)| owners.get(path.as_str()) == Some(&uid_of(owner, records, own_uid));
-    folders(host, instances).iter().all(has_owner)
+    let owner_of = |instance: &Instance| {
+        let current = records.users.get(instance.id.role.as_str()).copied().filter(|_| own_uid == 0);
+        current.unwrap_or_else(|| uid_of(&host.account(instance.run_as.as_ref()), records, own_uid))
+    };
+    let mut needed = folders(host, instances).into_iter();
+    let is_interrupted = instances.iter().any(|instance| records.handing.contains(instance.id.role.as_str()));
+    !is_interrupted
+        && needed.all(|(path, instance)| owners.get(path.as_str()) == Some(&instance.map_or(own_uid, owner_of)))
 }
 
 /// The numeric id that an account's files and processes have. Only root can give them to another user.

@@ -1,7 +1,7 @@
 //! Makes the request that observes a host: one POSIX shell script, which depends on the declared instances.
 
 use super::extract::{ExtractRules, files_of_rules};
-use super::folders::{below, folders, temporary_names};
+use super::folders::{below, folders, scheduler, temporary_names};
 use super::{facts, strangers};
 use crate::desired::{DesiredHost, FilePlace, Instance, UNIT_FOLDER};
 use crate::model::{OnChange, Value, script_with_functions, sh_quote};
@@ -9,7 +9,11 @@ use std::sync::Arc;
 
 /// Shell functions that observe a host; a request adds the calls. Manifests of software are made with the same
 /// functions.
-pub const OBSERVE_FUNCTIONS: &str = concat!(include_str!("folders.sh"), include_str!("observe.sh"));
+pub const OBSERVE_FUNCTIONS: &str =
+    concat!(include_str!("accounts.sh"), include_str!("folders.sh"), include_str!("observe.sh"));
+
+/// Shell functions that act as the user of a service.
+pub const ACCOUNT_FUNCTIONS: &str = include_str!("accounts.sh");
 
 /// The boot script, relative to the prefix.
 pub(super) const BOOT_SCRIPT: &str = "bin/boot";
@@ -66,8 +70,8 @@ pub fn request(host: &DesiredHost, instances: &[Arc<Instance>], verify: bool) ->
     let starts = starts.chain(units.iter().map(String::as_str));
     let starts = ["--", &supervisor, BOOT_SCRIPT].into_iter().chain(starts);
     call(&["files"].into_iter().chain(folder_names).chain(starts).collect::<Vec<_>>())?;
-    for (path, sha256) in &places.shown {
-        call(&["differs", sha256, path])?;
+    for ShownFile { path, sha256, role, account } in &places.shown {
+        call(&["differs", sha256, path, role, account])?;
     }
     for instance in instances {
         call(&["applied", instance.id.role.as_str(), &instance.content_generation.to_string()])?;
@@ -85,6 +89,10 @@ pub fn request(host: &DesiredHost, instances: &[Arc<Instance>], verify: bool) ->
     call(&["certificates"])?;
     call(&["boot", UNIT_FOLDER, &host.boot_unit()])?;
     call(&["records"])?;
+    let scheduler = scheduler(instances).map(|one| (one.id.role.as_str(), host.account(one.run_as.as_ref())));
+    let (scheduler, account) = scheduler.unwrap_or_default();
+    let roles = instances.iter().map(|instance| instance.id.role.as_str());
+    call(&["unprotected", scheduler, &account].into_iter().chain(roles).collect::<Vec<_>>())?;
     call(&["debris"].into_iter().chain(places.aside.iter().map(String::as_str)).collect::<Vec<_>>())?;
     Ok(complete(host, instances, &script, &[facts::calls(host, instances), strangers::calls(host, instances)].concat()))
 }
@@ -124,10 +132,19 @@ struct WantedFiles {
     reloaded: Vec<Vec<String>>,
     /// Files outside generations.
     placed: Vec<String>,
-    /// Files without secrets, with the declared digest: if they differ, their text is shown.
-    shown: Vec<(String, String)>,
+    shown: Vec<ShownFile>,
     /// The temporary names of placed files.
     aside: Vec<String>,
+}
+
+/// A file without secrets: if it differs, its text is shown.
+struct ShownFile {
+    path: String,
+    /// The declared digest.
+    sha256: String,
+    role: String,
+    /// The declared account of the role.
+    account: String,
 }
 
 impl WantedFiles {
@@ -152,7 +169,8 @@ impl WantedFiles {
                     }
                 }
                 if !file.secret {
-                    places.shown.push((path, file.sha256.to_string()));
+                    let (role, account) = (instance.id.role.to_string(), host.account(instance.run_as.as_ref()));
+                    places.shown.push(ShownFile { path, sha256: file.sha256.to_string(), role, account });
                 }
             }
             places.aside.extend(temporary_names(host, instance));

@@ -60,13 +60,13 @@ $told
 END
 }
 
-# identity ROLE NUMBER FILE: prints the first lines of a file
+# identity ROLE NUMBER FOLDER FILE: prints the first lines of a file in a data folder
 identity() {
-    count=0
-    while IFS= read -r line || [ -n "$line" ]; do
+    [ -f "$3/$4" ] && told=$(as_owner "$3/." head -n 20 -- "$3/$4" 2>/dev/null) && [ -n "$told" ] || return 0
+    while IFS= read -r line; do
         case $line in *[![:print:]]*) line=? ;; esac
         say "identity $1 $2 $line"
-        count=$((count + 1))
-        [ "$count" -lt 20 ] || break
-    done 2>/dev/null <"$3" || :
+    done <<END
+$told
+END
 }

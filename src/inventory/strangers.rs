@@ -94,8 +94,8 @@ pub(super) fn calls(host: &DesiredHost, instances: &[Arc<Instance>]) -> String {
             let FilePlace::Absolute(path) = &file.place else { continue };
             let inside = path.strip_prefix(link).and_then(|rest| rest.strip_prefix('/'));
             let (Some(inside), Some(data)) = (inside, data) else { continue };
-            let (role, path) = (sh_quote(instance.id.role.as_str()), sh_quote(&format!("{data}/{inside}")));
-            let _ = writeln!(calls, "identity {role} {number} {path}");
+            let [role, data, inside] = [instance.id.role.as_str(), data, inside].map(sh_quote);
+            let _ = writeln!(calls, "identity {role} {number} {data} {inside}");
         }
     }
     calls

@@ -32,6 +32,7 @@ fn host() -> DesiredHost {
         units: "es_cluster-logs:node1".to_owned(),
         boot: None,
         idle: false,
+        carries_description: true,
     }
 }
 

@@ -1,7 +1,7 @@
 //! The client certificate that probes present to an instance with `tls`.
 
 use super::answer::ProbeError;
-use super::dial::{Dial, ExecLimits};
+use super::dial::{Dial, ExecLimits, ProgramUser};
 use super::target::ProbedInstance;
 use crate::certificates::Certificate;
 use crate::desired::Platform;
@@ -45,6 +45,6 @@ pub(super) async fn client_identity(
 
 /// The text of a file on a host; `None` if it can't be read.
 async fn read_secret(dial: &dyn Dial, host: &HostName, path: String) -> Result<Option<Hidden>, ProbeError> {
-    let printed = dial.exec(host, None, &["cat".to_owned(), path], READING).await?;
+    let printed = dial.exec(host, ProgramUser::LOGIN, &["cat".to_owned(), path], READING).await?;
     Ok((printed.code == Some(0)).then(|| Hidden::new(&String::from_utf8_lossy(&printed.stdout))))
 }

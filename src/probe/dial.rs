@@ -11,14 +11,29 @@ pub trait Dial: Send + Sync {
     /// Connects to a port, as seen from the host.
     async fn tcp(&self, host: &HostName, address: &str, port: u16) -> Result<Box<dyn Stream>, DialError>;
 
-    /// Runs a program on the host, without a shell, as `user` when we may change it (`None`: as ourselves).
+    /// Runs a program on the host, without a shell; as `user` when we may change it.
     async fn exec(
         &self,
         host: &HostName,
-        user: Option<&str>,
+        user: ProgramUser<'_>,
         words: &[String],
         limits: ExecLimits,
     ) -> Result<ExecAnswer, DialError>;
+}
+
+/// The user that a program runs as: that of the instance's current generation. The declared one may not exist yet, and has
+/// no access to the instance's files before the switch.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct ProgramUser<'a> {
+    /// The link to the current generation.
+    pub generation: &'a str,
+    /// `USER` or `USER:GROUP` of an instance without a generation; empty for the login user.
+    pub declared: &'a str,
+}
+
+impl ProgramUser<'_> {
+    /// The login user.
+    pub const LOGIN: Self = Self { generation: "/dev/null", declared: "" };
 }
 
 /// The limits of a program.

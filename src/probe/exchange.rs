@@ -2,7 +2,7 @@
 
 use super::answer::{Answer, ProbeError};
 use super::connection::{ConnectionWay, ways};
-use super::dial::{Dial, ExecLimits};
+use super::dial::{Dial, ExecLimits, ProgramUser};
 use super::request::ProbeRequest;
 use super::target::ProbedInstance;
 use super::traffic::{CountedStream, Traffic};
@@ -113,8 +113,10 @@ async fn exec(
         return Err(ProbeError::Request("the probe has no port".to_owned()));
     };
     let limits = ExecLimits { within, output: MAX_PRINTED };
-    let account = Some(target.host.account(target.instance.run_as.as_ref())).filter(|account| !account.is_empty());
-    let printed = dial.exec(&target.host.name, account.as_deref(), words, limits).await?;
+    let generation = format!("{}/current", target.instance.conf_dir);
+    let declared = target.host.account(target.instance.run_as.as_ref());
+    let user = ProgramUser { generation: &generation, declared: &declared };
+    let printed = dial.exec(&target.host.name, user, words, limits).await?;
     let stderr = String::from_utf8_lossy(&printed.stderr).into_owned();
     let answer = Answer { status: Some(printed.code.map_or(-1, i64::from)), stderr, ..Answer::default() };
     Ok(answer.read(&printed.stdout, parse, false))

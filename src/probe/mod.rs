@@ -52,7 +52,7 @@ mod work_left;
 mod zone_losses;
 
 pub use collect::{LOOK_WITHIN, observe_services};
-pub use dial::{Dial, DialError, ExecAnswer, ExecLimits};
+pub use dial::{Dial, DialError, ExecAnswer, ExecLimits, ProgramUser};
 pub use given::{GivenAnswers, ProbeRecord, is_named};
 pub use heartbeat_states::heartbeat_states;
 pub use services::Prober;

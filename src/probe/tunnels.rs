@@ -1,7 +1,8 @@
 //! [`Dial`] over the transports of `remote`: streams through tunnels, programs as scripts of one line.
 
-use super::dial::{Dial, DialError, ExecAnswer, ExecLimits};
-use crate::model::{HostName, RunAs, sh_quote};
+use super::dial::{Dial, DialError, ExecAnswer, ExecLimits, ProgramUser};
+use crate::inventory::ACCOUNT_FUNCTIONS;
+use crate::model::{HostName, script_with_functions, sh_quote};
 use crate::remote::{Endpoint, Script, ScriptLimits, Stream, Transport, TransportError};
 use async_trait::async_trait;
 use std::collections::BTreeMap;
@@ -36,27 +37,22 @@ impl Dial for Tunnels {
     async fn exec(
         &self,
         host: &HostName,
-        user: Option<&str>,
+        user: ProgramUser<'_>,
         words: &[String],
         limits: ExecLimits,
     ) -> Result<ExecAnswer, DialError> {
-        let script = Script::new(one_line(user, words));
+        let script = Script::new(program_script(user, words));
         let limits = ScriptLimits { time: limits.within, stdout: limits.output };
         let output = self.transport(host)?.exec(&script, limits).await.map_err(failed)?;
         Ok(ExecAnswer { code: output.status, stdout: output.stdout, stderr: output.stderr })
     }
 }
 
-/// A script that replaces the shell with the program; as `USER` or `USER:GROUP` if we are root on the host.
-fn one_line(account: Option<&str>, words: &[String]) -> String {
-    let quoted: Vec<String> = words.iter().map(|word| sh_quote(word)).collect();
-    let words = quoted.join(" ");
-    let Some(RunAs { user, group }) = account.map(RunAs::parse) else { return format!("exec {words}") };
-    let user = sh_quote(&user);
-    let group = group.map_or_else(|| format!("\"$(id -g -- {user})\""), |group| sh_quote(&group));
-    format!(
-        "[ \"$(id -u)\" = 0 ] && exec setpriv --reuid {user} --regid {group} --init-groups -- {words}; exec {words}"
-    )
+/// A script that replaces the shell with the program.
+fn program_script(user: ProgramUser<'_>, words: &[String]) -> String {
+    let words: Vec<String> = words.iter().map(|word| sh_quote(word)).collect();
+    let (generation, declared, words) = (sh_quote(user.generation), sh_quote(user.declared), words.join(" "));
+    script_with_functions(ACCOUNT_FUNCTIONS, &format!("user_of {generation} {declared}\nbecome \"$runs_as\" {words}"))
 }
 
 fn failed(error: TransportError) -> DialError {
@@ -74,7 +70,7 @@ fn failed(error: TransportError) -> DialError {
 
 #[cfg(test)]
 mod tests {
-    use super::{Dial as _, DialError, ExecAnswer, ExecLimits, Tunnels};
+    use super::{Dial as _, DialError, ExecAnswer, ExecLimits, ProgramUser, Tunnels};
     use crate::model::HostName;
     use crate::remote::{Local, Transport};
     use std::sync::Arc;
@@ -86,7 +82,7 @@ mod tests {
         let here = HostName::new("here").unwrap();
         let local: Arc<dyn Transport> = Arc::new(Local);
         let words: Vec<String> = words.iter().map(|word| (*word).to_owned()).collect();
-        Tunnels::new([(here.clone(), local)].into()).exec(&here, None, &words, limits).await
+        Tunnels::new([(here.clone(), local)].into()).exec(&here, ProgramUser::LOGIN, &words, limits).await
     }
 
     #[tokio::test]
@@ -106,7 +102,15 @@ mod tests {
         let is_root = rustix::process::geteuid().is_root();
         let login = exec(&["id", "-gn"], LIMITS).await.unwrap().stdout;
         for (account, group) in [("nobody", "nogroup\n"), ("nobody:daemon", "daemon\n")] {
-            let answer = tunnels.exec(&here, Some(account), &["id".into(), "-gn".into()], LIMITS).await.unwrap();
+            let answer = tunnels
+                .exec(
+                    &here,
+                    ProgramUser { declared: account, ..ProgramUser::LOGIN },
+                    &["id".into(), "-gn".into()],
+                    LIMITS,
+                )
+                .await
+                .unwrap();
             // Only root can become another user.
             assert_eq!(answer.stdout, if is_root { group.as_bytes() } else { &login }, "{answer:?}");
         }

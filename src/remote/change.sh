@@ -25,10 +25,8 @@ whole() {
     die "the transfer ended in the middle; nothing was changed"
 }
 
-is_root() {
-    while read -r field _ effective_uid _; do [ "$field" != Uid: ] || break; done </proc/self/status
-    [ "$effective_uid" = 0 ]
-}
+# may_take_long: ends a script that has a short time limit, before it begins long work. The controller then runs it with $long.
+may_take_long() { [ -n "$long" ] || { echo long && exit 0; }; }
 
 # make_outside PATH: makes a folder outside the prefix with its missing parents, and marks each, so that a destruction of
 # the platform may delete them
@@ -39,15 +37,12 @@ make_outside() {
     printf '%s\n' "$PWD" >"$1/.es_cluster-made"
 }
 
+make_folder() { case $1 in /*) make_outside "$1" ;; *) mkdir -p -- "$1" ;; esac; }
+
 # folder USER PATH: makes a folder, and gives it with its content to the user
 folder() {
-    case $2 in /*) make_outside "$2" ;; *) mkdir -p -- "$2" ;; esac
-    is_root || return 0
-    if [ -z "$1" ]; then
-        [ -O "$2" ] || chown -h -- 0 "$2"
-    elif [ "$(stat -c %u -- "$2")" != "$(id -u -- "${1%%:*}")" ]; then
-        chown -hR -- "${1%%:*}:$(group_of "$1")" "$2"
-    fi
+    make_folder "$2"
+    ensure_owner "$1" "$2"
 }
 
 # link_data USER PATH FOLDER: links PATH to adopted data in FOLDER. The data is neither moved nor given to another
@@ -61,14 +56,6 @@ link_data() {
     [ -d "$3" ] || die "$3 is not a folder"
     mkdir -p -- "${2%/*}"
     ln -s -- "$3" "$2"
-    own "$1" "$2"
-}
-
-# folders_to USER PATH: makes a folder and its missing parents, and gives them to the user
-folders_to() {
-    [ ! -d "$2" ] || return 0
-    case $2 in */*) folders_to "$1" "${2%/*}" ;; esac
-    mkdir -- "$2"
     own "$1" "$2"
 }
 
@@ -124,7 +111,7 @@ finish() {
     rm -rf -- ".tmp-$1" ".tmp-old-$1"
 }
 
-# render ROLE GENERATION USER FOLDER-MODE: unpacks a generation from a tar on standard input
+# render ROLE GENERATION USER: unpacks a generation from a tar on standard input
 render() {
     cd "conf/$1"
     discard_leftovers ".tmp-$2" ".tmp-$2.sent"
@@ -141,27 +128,33 @@ render() {
             group=$(group_of "$3")
             chgrp -hR -- "$group" ".tmp-$2"
             # Files that the group can't read belong to the user. Files that we or root use stay ours.
-            find ".tmp-$2" -type f ! -perm -040 ! -path '*/.placed/*' -exec chown -- "${3%%:*}" {} +
+            find ".tmp-$2" -type f ! -perm -040 ! -path '*/.placed/*' ! -path ".tmp-$2/secrets" -exec chown -- "${3%%:*}" {} +
             [ ! -d ".tmp-$2/.placed" ] || chmod 700 ".tmp-$2/.placed"
         fi
     fi
-    chmod "$4" ".tmp-$2"
+    chmod 755 ".tmp-$2"
 }
 
-# keep_owned GENERATION FILE…: keeps the files that the service has written into the same generation
-keep_owned() {
-    at=$1
-    shift
-    for file; do
-        [ ! -e "$at/$file" ] || [ -e ".tmp-$at/$file" ] || cp -p -- "$at/$file" ".tmp-$at/$file"
-    done
-}
-
-# link_tls GENERATION FOLDER USER: links a new generation to the instance's certificates, and gives their keys to its user
+# link_tls GENERATION FOLDER: links a new generation to the instance's certificates, and gives their keys to $runs_as
 link_tls() {
     [ ! -e ".tmp-$1/tls" ] || die "the module has a file named tls, which is the link to the certificates"
     ln -s -- "$2" ".tmp-$1/tls"
-    for file in key.pem keystore.pem client.pem; do [ ! -f "$2/$file" ] || own "${3:-root}" "$2/$file"; done
+    give_keys "$runs_as" "$2"
+}
+
+# keep_owned GENERATION USER FILE…: lets the service write into a new generation, and keeps the files that it has written
+# into the same one. The sticky bit keeps it from replacing ours.
+keep_owned() {
+    at=$1 keeper=$2
+    shift 2
+    chmod 1755 ".tmp-$at"
+    protect_generation ".tmp-$at"
+    chmod 1775 ".tmp-$at"
+    for file; do
+        [ -f "$at/$file" ] && [ ! -L "$at/$file" ] && [ ! -e ".tmp-$at/$file" ] || continue
+        give_files "$keeper" "$at" "$file"
+        as_user "$keeper" cp -p -- "$at/$file" ".tmp-$at/$file"
+    done
 }
 
 # rendered GENERATION: moves a rendered generation to its place
@@ -174,8 +167,10 @@ rendered() {
     discard_leftovers ".tmp-old-$1"
 }
 
-# tested FOLDER USER WORD…: runs the service's own check of a new generation, and removes the generation if it fails
+# tested FOLDER USER WORD…: runs the service's own check of a new generation, and removes the generation if it fails.
+# A check may need the instance's folders and keys, which a new user does not have yet: then the canary has to show a mistake.
 tested() {
+    [ "$2" = "$runs_as" ] || ! is_root || return 0
     aside=$1
     shift
     said=$(as_user "$@" 2>&1 </dev/null) && return 0
@@ -188,42 +183,55 @@ told() {
     said=$(as_user "$@" 2>&1 </dev/null) || die "$(printf '%s\n' "$said" | tail -n 10 | head -c 2048 | tr '\n' ' ')"
 }
 
-# carry ROLE GENERATION FILE…: copies the files that the service has written from the current generation
+# carry ROLE GENERATION FILE…: copies the files that the service has written from the current generation, as $runs_as
 carry() {
     to="conf/$1/$2" from="conf/$1/current"
     shift 2
     [ -d "$to" ] || die "$to is missing; help: run esapply again, which writes it"
+    [ -k "$to" ] || return 0
+    give_files "$runs_as" "$to" "$@"
     [ -d "$from" ] && ! [ "$from" -ef "$to" ] || return 0
     for file; do
-        [ -f "$from/$file" ] || continue
-        cmp -s -- "$from/$file" "$to/$file" && continue
-        rm -f -- "$to/.tmp-carried"
-        cp -p -- "$from/$file" "$to/.tmp-carried"
-        settle "$to/.tmp-carried"
-        mv -f -- "$to/.tmp-carried" "$to/$file"
+        [ -f "$from/$file" ] && [ ! -L "$from/$file" ] || continue
+        give_files "$runs_as" "$from" "$file"
+        as_user "$runs_as" cmp -s -- "$from/$file" "$to/$file" && continue
+        rm -rf -- "$to/.tmp-carried"
+        as_user "$runs_as" cp -p -- "$from/$file" "$to/.tmp-carried"
+        move_as "$runs_as" "$to/.tmp-carried" "$to/$file"
     done
 }
 
-# place ROLE GENERATION USER: copies the generation's files for other folders to their places
+# move_as USER FILE PATH: syncs a file, and renames it
+move_as() {
+    as_user "$1" sh -ec '
+        sync -- "$0" 2>/dev/null || sync
+        [ ! -L "$1" ] || rm -f -- "$1"
+        mv -f -- "$0" "$1"
+        sync -- "${1%/*}" 2>/dev/null || sync' "$2" "$3"
+}
+
+# write_as USER PATH MODE: writes standard input to a new file, and makes the folders above it
+write_as() {
+    as_user "$1" sh -ec '
+        mkdir -p -- "${0%/*}"
+        rm -f -- "$0"
+        (umask 077 && cat >"$0")
+        chmod "$1" "$0"' "$2" "$3"
+}
+
+# place ROLE GENERATION: copies the generation's files for other folders to their places, as $runs_as
 place() {
     index="conf/$1/$2/.placed/index"
-    [ -f "$index" ] || return 0
+    is_record "conf/$1/$2" .placed && [ -f "$index" ] || return 0
     while IFS='	' read -r number mode identity path; do
         case $path/ in */../* | *//*) die "$index has the unsafe path $path" ;; esac
-        within=${path%/*} name=${path##*/}
-        from="conf/$1/$2/.placed/$number"
-        if [ -e "$path" ] && { [ "$identity" = 1 ] || { cmp -s -- "$from" "$path" && [ "$(stat -c %a -- "$path")" = "$mode" ]; }; }; then
-            continue
+        aside=${path%/*}/.tmp-${path##*/} from="conf/$1/$2/.placed/$number"
+        if [ -e "$path" ]; then
+            [ "$identity" != 1 ] || continue
+            [ "$(stat -c %a -- "$path")" = "$mode" ] && as_user "$runs_as" cmp -s - "$path" <"$from" && continue
         fi
-        folders_to "$3" "$within"
-        rm -f -- "$within/.tmp-$name"
-        # `set -C` does not write through a link at this path.
-        (set -C && cat -- "$from" >"$within/.tmp-$name")
-        chmod "$mode" "$within/.tmp-$name"
-        own "$3" "$within/.tmp-$name"
-        settle "$within/.tmp-$name"
-        mv -f -- "$within/.tmp-$name" "$path"
-        settle "$within"
+        write_as "$runs_as" "$aside" "$mode" <"$from"
+        move_as "$runs_as" "$aside" "$path" </dev/null
     done <"$index"
 }
 
@@ -368,10 +376,10 @@ withdraw() {
     if [ -d /run/systemd/system ] && is_root; then remove_unit "$2"; fi
     data_of "$1" current
     for data in $folders; do remember "$1" "$data"; done
-    if [ -r "conf/$1/current/es_cluster.folders" ]; then
+    if is_record "conf/$1/current" es_cluster.folders; then
         while read -r kind _ path pattern; do [ "$kind" != part ] || remember_part "$1" "$path" "$pattern"; done <"conf/$1/current/es_cluster.folders"
     fi
-    for record in proc first held launch reloaded drained moving adopting; do erase "run/$1.$record"; done
+    for record in proc first held launch reloaded drained moving handing adopting; do erase "run/$1.$record"; done
     rm -rf -- "run/$1" "tls/$1"
     [ -d "conf/$1" ] || return 0
     rm -rf -- "conf/.tmp-old-$1"
@@ -395,13 +403,16 @@ purge() {
         [ -L "$link" ] || continue
         kept=$(readlink -- "$link")
         one_of "$kept" "$@" || {
-            each_in "$kept" rm -rf -- && rm -rf -- "$kept"/.es_cluster-[!m]* "$kept/.es_cluster-moved"
+            with_entries "$(owner_of "$kept")" "$kept" rm -rf -- ||
+                die "the owner of $kept can't delete all of its content; help: delete the rest by hand, and purge again"
+            rm -rf -- "$kept"/.es_cluster-[!m]* "$kept/.es_cluster-moved"
             remove_outside "$kept"
         }
         rm -f -- "$link"
     done
     [ ! -r "run/$role.parts" ] || while read -r folder pattern; do
-        one_of "$folder" "$@" || rm -rf -- "$folder"/$pattern "$folder/.es_cluster-moved"
+        [ ! -d "$folder" ] || one_of "$folder" "$@" ||
+            as_owner "$folder" rm -rf -- "$folder"/$pattern "$folder/.es_cluster-moved" </dev/null
     done <"run/$role.parts"
     erase "run/$role.parts"
     settle data

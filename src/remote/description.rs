@@ -23,8 +23,12 @@ const WITHIN: Duration = Duration::from_mins(5);
 const LARGEST: usize = 64 << 20;
 
 impl<T: Transport> RemoteHost<T> {
-    /// Writes the description in place of the one before.
+    /// Writes the description in place of the one before, or removes it from a host that is to carry none.
     pub(super) async fn describe(&self, host: &DesiredHost, description: &Description) -> Result<(), HostError> {
+        if !host.carries_description {
+            let (action, calls) = ("removing the platform's description", Calls::one("undescribe", []));
+            return self.change_with(DESCRIBE, action, &host.prefix, &calls, Vec::new(), WITHIN).await.map(|_| ());
+        }
         let archive = archive(description).map_err(|why| self.error(FailureKind::Stop, why))?;
         let record = &description.record;
         let name = format!("{}-{}", record.number, record.contents.short());

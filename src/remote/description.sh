@@ -21,3 +21,12 @@ describe() {
         case $old in current | "$1") ;; *) rm -rf -- "$old" ;; esac
     done
 }
+
+# undescribe: removes the description. After an interruption the next plan finds the rest as a leftover.
+undescribe() {
+    [ -e description ] || return 0
+    discard_leftovers .tmp-description
+    mv -- description .tmp-description
+    settle .
+    rm -rf -- .tmp-description
+}

@@ -5,14 +5,14 @@ use super::calls::Calls;
 use super::machine::RemoteHost;
 use crate::desired::{DesiredHost, FilePlace, Instance};
 use crate::host::{FailureKind, HostError};
-use crate::inventory::below;
+use crate::inventory::{below, folders_of};
 use crate::model::Digest;
 use std::collections::BTreeMap;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 /// Writing a few small files, and a sync of a loaded disk.
 const RENDER_WITHIN: Duration = Duration::from_mins(5);
-/// Copying data to another folder: an instance may have terabytes on slow disks.
+/// Copying data to another folder, or giving it to another user: an instance may have terabytes on slow disks.
 const COPY_WITHIN: Duration = Duration::from_hours(7 * 24);
 /// A switch without copying. The instance is down meanwhile.
 const SWITCH_WITHIN: Duration = Duration::from_mins(1);
@@ -23,12 +23,13 @@ impl<T: Transport> RemoteHost<T> {
         let (role, generation) = (instance.id.role.as_str(), instance.content_generation.to_string());
         let archive = archive(host, instance).map_err(|why| self.error(FailureKind::Stop, format!("{role}: {why}")))?;
         let (owned, account) = (self.service_owned(instance)?, host.account(instance.run_as.as_ref()));
-        // The sticky bit lets the service add its own files, and keeps it from replacing ours.
-        let mode = if owned.is_empty() { "0755" } else { "1775" };
-        let mut calls = Calls::one("render", [role, &generation, account.as_str(), mode]);
-        calls.add("keep_owned", [generation.as_str()].into_iter().chain(owned.iter().copied()));
+        let mut calls = Calls::one("current_user", [role, account.as_str()]);
+        calls.add("render", [role, &generation, account.as_str()]);
         if let Some(tls) = &instance.tls {
-            calls.add("link_tls", [generation.as_str(), tls.folder.as_str(), account.as_str()]);
+            calls.add("link_tls", [generation.as_str(), tls.folder.as_str()]);
+        }
+        if !owned.is_empty() {
+            calls.add("keep_owned", [generation.as_str(), account.as_str()].into_iter().chain(owned));
         }
         if !instance.process.check.is_empty() {
             // The check runs with the temporary folder: rejected files never get the name of a generation.
@@ -44,25 +45,33 @@ impl<T: Transport> RemoteHost<T> {
         self.change(&action, &host.prefix, &calls, archive, RENDER_WITHIN).await.map(|_| ())
     }
 
-    /// Switches to a generation: moves data to its folders, copies the service's own files, writes placed files, and
-    /// points `current` at it.
+    /// Switches to a generation: gives the folders to its user, moves data to its folders, copies the service's own files,
+    /// writes placed files, and points `current` at it.
     pub(super) async fn switch(&self, host: &DesiredHost, instance: &Instance, to: Digest) -> Result<(), HostError> {
         let (role, generation) = (instance.id.role.as_str(), to.to_string());
         let (owned, account) = (self.service_owned(instance)?, host.account(instance.run_as.as_ref()));
+        let folders = folders_of(host, instance);
         let script = |may_take_long: &str| {
             let mut calls = Calls::default();
             calls.raw(may_take_long);
-            calls.add("move_data", [role, generation.as_str(), account.as_str()]);
+            // An earlier generation may have another user than the declared one.
+            calls.add("user_of", [format!("conf/{role}/{generation}").as_str(), account.as_str()]);
+            calls.add("hand_over", [role].into_iter().chain(folders.iter().map(String::as_str)));
+            calls.add("move_data", [role, generation.as_str()]);
             calls.add("carry", [role, generation.as_str()].into_iter().chain(owned.iter().copied()));
-            calls.add("place", [role, generation.as_str(), account.as_str()]);
+            calls.add("place", [role, generation.as_str()]);
             calls.add("point", [role, generation.as_str()]);
+            calls.add("handed_over", [role]);
+            if instance.module.scheduled_jobs().is_some() {
+                calls.raw("protect_lock \"$runs_as\"\n");
+            }
             calls.add("take_unit", [role, generation.as_str(), instance.unit.as_str()]);
             calls.add("moved", [role]);
             calls
         };
         let action = format!("switching {role}");
         let answer = self.units(&action, &host.prefix, &script("long=\n"), Vec::new(), SWITCH_WITHIN).await?;
-        if answer.starts_with(b"copies") {
+        if answer.starts_with(b"long") {
             self.units(&action, &host.prefix, &script("long=yes\n"), Vec::new(), COPY_WITHIN).await?;
         }
         Ok(())
@@ -138,8 +147,7 @@ fn archive(host: &DesiredHost, instance: &Instance) -> Result<Vec<u8>, String> {
     for (number, file) in instance.files.iter().enumerate() {
         let bytes = file.bytes().ok_or("its files need a secret whose value is not known on this machine")?;
         if file.secret {
-            // An observation reports the keyed digest instead of the plain one. Only the files' owner may read this
-            // record.
+            // An observation reports the keyed digest instead of the plain one. The service's user can't change this record.
             let path = match &file.place {
                 FilePlace::Generation(path) => format!("conf/{}/current/{path}", instance.id.role),
                 FilePlace::Absolute(path) => below(host, path),

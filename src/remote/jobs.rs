@@ -6,7 +6,8 @@ use super::records::is_file_name;
 use super::{Script, Transport};
 use crate::desired::{DesiredHost, DesiredJob, FilePlace};
 use crate::host::{FailureKind, HostError, JobEnd};
-use crate::model::{RoleId, sh_quote};
+use crate::inventory::ACCOUNT_FUNCTIONS;
+use crate::model::{RoleId, script_with_functions, sh_quote};
 use std::time::Duration;
 
 /// The shell function that runs a job.
@@ -24,8 +25,10 @@ const REPORT: usize = 4 << 20;
 impl<T: Transport> RemoteHost<T> {
     /// Reads the report on scheduled jobs.
     pub(super) async fn read_job_report(&self, prefix: &str, role: &RoleId) -> Result<String, HostError> {
-        let path = sh_quote(&format!("{prefix}/run/{role}/report.json"));
-        let script = Script::new(format!("[ ! -f {path} ] || head -c {REPORT} -- {path}\n")).repeatable();
+        let folder = sh_quote(&format!("{prefix}/run/{role}"));
+        let sh =
+            format!("[ ! -f {folder}/report.json ] || as_owner {folder} head -c {REPORT} -- {folder}/report.json\n");
+        let script = Script::new(script_with_functions(ACCOUNT_FUNCTIONS, &sh)).repeatable();
         let answer = self.script("reading the report on jobs", script, EXTRA_TIME).await?;
         Ok(String::from_utf8_lossy(&answer).into_owned())
     }

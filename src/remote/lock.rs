@@ -5,8 +5,8 @@ use super::resident::Resident;
 use super::systemd::UNITS;
 use super::{Session, Transport, TransportError};
 use crate::host::{Claim, FailureKind, HostError, LockGuard};
-use crate::inventory::printable;
-use crate::model::sh_quote;
+use crate::inventory::{ACCOUNT_FUNCTIONS, printable};
+use crate::model::{script_with_functions, sh_quote};
 use async_trait::async_trait;
 use std::sync::Arc;
 use std::time::Duration;
@@ -42,17 +42,17 @@ cd "$prefix/run" 2>/dev/null || {
 }
 said=
 command -v flock >/dev/null 2>&1 || failed 'there is no program flock'
-[ -f lock ] && [ -w lock ] || said=$( { : >>lock; } 2>&1 ) || failed 'run/lock can not be opened'
+[ -f lock ] && [ -w lock ] || said=$( { umask 077 && : >>lock; } 2>&1 ) || failed 'run/lock can not be opened'
 exec 9>>lock
 if ! flock -n 9; then
     # While this file is new, no scheduled job begins. A job that has the lock says so in the folder of its role.
     : >lock.wanted
-    owner=lock.owner
+    owner=./lock.owner
     # It may have taken the lock a moment ago, and not have said so yet.
     [ -e lock.owner ] || sleep 0.2
-    for other in */lock.owner; do [ ! -e "$other" ] || [ "$owner" -nt "$other" ] || owner=$other; done
+    for other in */lock.owner; do [ ! -f "$other" ] || [ "$owner" -nt "$other" ] || owner=$other; done
     printf 'held '
-    head -c 4096 "$owner" 2>/dev/null | tr '\n' ' ' 9>&-
+    as_owner "${owner%/*}" head -c 4096 -- "$owner" 2>/dev/null </dev/null 9>&- | tr '\n' ' ' 9>&-
     echo
     exit 0
 fi
@@ -137,7 +137,8 @@ impl<T: Transport> RemoteHost<T> {
     /// Takes the host's lock. The error names its owner.
     pub(super) async fn take_lock(&self, prefix: &str, claim: &Claim) -> Result<Box<dyn LockGuard>, HostError> {
         let json = serde_json::to_string(claim).map_err(|error| self.error(FailureKind::Stop, error.to_string()))?;
-        let sh = format!("prefix={}\nclaim={}\n{HOLDER}", sh_quote(prefix), sh_quote(&json));
+        let holder = script_with_functions(ACCOUNT_FUNCTIONS, HOLDER);
+        let sh = format!("prefix={}\nclaim={}\n{holder}", sh_quote(prefix), sh_quote(&json));
         let taken = take(self.transport.as_ref(), &sh).await.map_err(|not| match not {
             NotTaken::Held(owner) => self.error(kind_of_holder(&owner), describe(&owner)),
             NotTaken::Failed(kind, why) => self.error(kind, format!("taking the lock: {why}")),

@@ -5,12 +5,14 @@ batch is one line of JSON. A round has everything that the files hold when it be
 """
 
 import calendar
+import contextlib
 import functools
 import glob
 import heapq
 import importlib
 import json
 import os
+import pwd
 import re
 import stat
 import sys
@@ -31,6 +33,7 @@ DISORDER = 60000
 # A message without a time often has its details in the next lines.
 DETAIL_LINES = 5
 RECENT_ENTRIES = 2000
+NO_GROUP = 65534
 
 UNPACKERS = {".gz": "gzip", ".bz2": "bz2", ".xz": "lzma", ".zst": None, ".zip": None, ".lz4": None}
 MONTHS = b"Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec".split()
@@ -76,6 +79,30 @@ def readings(date: bytes, minute: bytes, offset: Optional[bytes], zone: str) -> 
     time.tzset()
     guesses = [int(time.mktime(fields + (0, 0, summer))) for summer in (0, 1, -1)]
     return sorted({guess for guess in guesses if time.localtime(guess)[:6] == fields}) or guesses[-1:]
+
+
+@contextlib.contextmanager
+def as_owner(folder: str) -> Iterator[None]:
+    """Gives root only the rights of the user that has a folder. That user can put links to other folders there."""
+    owner = os.lstat(folder) if os.geteuid() == 0 and os.path.lexists(folder) else None
+    if owner is None or owner.st_uid == 0:
+        yield
+        return
+    own_group, own_groups = os.getegid(), os.getgroups()
+    try:
+        user = pwd.getpwuid(owner.st_uid)
+        groups = [user.pw_gid, *os.getgrouplist(user.pw_name, user.pw_gid)]
+    except KeyError:
+        groups = [NO_GROUP]
+    os.setgroups(groups)
+    os.setegid(groups[0])
+    os.seteuid(owner.st_uid)
+    try:
+        yield
+    finally:
+        os.seteuid(0)
+        os.setegid(own_group)
+        os.setgroups(own_groups)
 
 
 def shortened(line: bytes) -> bytes:
@@ -151,14 +178,15 @@ class Source:
         self.files = {key: file for key, file in self.files.items() if not file.is_finished}
         for file in self.files.values():
             file.is_finished = True
-        paths = list(self.paths())
-        for path, is_output in paths:
-            try:
-                self.notice(path, is_output)
-            except FileNotFoundError:
-                pass
-            except OSError as error:
-                self.report(f"{path} can't be read: {error.strerror}")
+        with as_owner(os.path.dirname(self.told["output"][0])):
+            paths = list(self.paths())
+            for path, is_output in paths:
+                try:
+                    self.notice(path, is_output)
+                except FileNotFoundError:
+                    pass
+                except OSError as error:
+                    self.report(f"{path} can't be read: {error.strerror}")
         if not self.is_first_round:
             # The clock of the host may be behind that of the controller.
             self.since = 0
@@ -168,7 +196,6 @@ class Source:
         return [file.search() for file in self.files.values()]
 
     def notice(self, path: str, is_output: bool) -> None:
-        # The service's user owns the folder, and must not make root read other files.
         status = os.lstat(path)
         key = (status.st_dev, status.st_ino)
         is_packed = os.path.splitext(path)[1] in UNPACKERS

@@ -24,9 +24,11 @@ const VERIFY_WITHIN: Duration = Duration::from_mins(10);
 const MESSAGE: usize = 600;
 /// Shell functions that change a host.
 pub(super) const CHANGE: &str = concat!(
+    include_str!("../inventory/accounts.sh"),
     include_str!("../inventory/folders.sh"),
     include_str!("change.sh"),
     include_str!("users.sh"),
+    include_str!("owners.sh"),
     include_str!("moves.sh")
 );
 

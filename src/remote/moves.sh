@@ -1,40 +1,42 @@
 # Copies data from one folder to another while its instance is stopped. The target has the mark `copying` until its
 # generation is current, and the source keeps the mark `moved`: so an older copy is never taken for the data.
 
-# each_in FOLDER WORD…: runs a command for each entry of the service in a folder; the entry is the last word
-each_in() {
-    within=$1
-    shift
+# with_entries USER FOLDER WORD…: runs a command as a user; the last words are the entries of the service in the folder
+with_entries() {
+    worker=$1 within=$2
+    shift 2
+    holds "$within" || return 0
     for entry in "$within"/* "$within"/.[!.]* "$within"/..?*; do
         [ -e "$entry" ] || [ -L "$entry" ] || continue
-        case ${entry##*/} in lost+found | .es_cluster-*) ;; *) "$@" "$entry" ;; esac
-    done
+        case ${entry##*/} in lost+found | .es_cluster-*) ;; *) printf '%s\0' "$entry" ;; esac
+    done | as_user "$worker" xargs -0 "$@"
 }
 
 # remove_outside FOLDER: deletes a folder outside the prefix that es_cluster made, and its parents that it made
 remove_outside() {
     is_made "$1" || return 0
-    # The mark of the folder goes last.
-    each_in "$1" rm -rf --
+    # The mark of the folder goes last, with the files that its owner can't delete.
+    with_entries "$(owner_of "$1")" "$1" rm -rf -- 2>/dev/null || :
     rm -rf -- "$1"
     above=${1%/*}
     ! is_made "$above" || holds "$above" || remove_outside "$above"
 }
 
-# mark KIND ROLE FOLDER: marks a folder as `copying` or `moved`
+# mark KIND ROLE FOLDER: marks a folder as `copying` or `moved`. Root writes the mark, because only root has room on a
+# disk that is full.
 mark() {
-    printf '%s\n' "$PWD $2" >"$3/.es_cluster-$1"
-    settle "$3/.es_cluster-$1"
+    printf '%s\n' "$PWD $2" >run/.tmp-mark-"$2"
+    put_over run/.tmp-mark-"$2" "$3/.es_cluster-$1"
+    own "$(owner_of "$3")" "$3/.es_cluster-$1"
+    settle_all "$3"
 }
 
 # clear_for ROLE FOLDER: deletes an earlier copy, to make room for a new one. Fails if the folder has other content.
 clear_for() {
     holds "$2" || return 0
     is_older "$2" "$1" || die "$2 is not empty, and its content is not an earlier copy of the data of $1; help: move the content away"
-    each_in "$2" rm -rf --
+    with_entries "$runs_as" "$2" rm -rf --
 }
-
-copy_into() { cp -a -- "$2" "$1/"; }
 
 # copy_data ROLE FROM TO USER: copies a data folder
 copy_data() {
@@ -43,7 +45,7 @@ copy_data() {
     holds "$2" || return 0
     clear_for "$1" "$3"
     mark copying "$1" "$3"
-    each_in "$2" copy_into "$3"
+    with_entries "$4" "$2" sh -c 'cp -a -- "$@" "$0/"' "$3"
     settle_all "$3"
 }
 
@@ -51,7 +53,7 @@ copy_data() {
 # folder
 part_of() {
     part=
-    if [ -r "conf/$1/$2/es_cluster.folders" ]; then
+    if is_record "conf/$1/$2" es_cluster.folders; then
         while read -r kind name path _; do [ "$kind $name" != "part $3" ] || part=$path; done <"conf/$1/$2/es_cluster.folders"
     fi
     [ -z "$part" ] || return 0
@@ -74,11 +76,11 @@ copy_part() {
         done
         mark copying "$1" "$3"
     fi
-    for file in "$3"/$4; do rm -f -- "$file"; done
+    as_user "$5" rm -f -- "$3"/$4
     for file in "$2"/$4; do
         inside=${file#"$2"/}
-        case $inside in */*) folders_to "$5" "$3/${inside%/*}" ;; esac
-        cp -a -- "$file" "$3/$inside"
+        case $inside in */*) as_user "$5" mkdir -p -- "$3/${inside%/*}" ;; esac
+        as_user "$5" cp -a -- "$file" "$3/$inside"
     done
     settle_all "$3"
 }
@@ -87,7 +89,7 @@ copy_part() {
 parts_to() {
     parts= names=
     for of in current "$2"; do
-        [ -r "conf/$1/$of/es_cluster.folders" ] || continue
+        is_record "conf/$1/$of" es_cluster.folders || continue
         while read -r word called _ pattern; do
             [ "$word" = part ] || continue
             case " $names " in *" $called "*) continue ;; esac
@@ -100,8 +102,7 @@ parts_to() {
     done
 }
 
-# move_data ROLE GENERATION USER: copies the data to the folders of a generation. That may take long: without $long the
-# script prints `copies` and ends before it changes anything.
+# move_data ROLE GENERATION: copies the data to the folders of a generation, as $runs_as
 move_data() {
     # A lost run may have switched without marking the source folders.
     moved "$1"
@@ -109,14 +110,14 @@ move_data() {
     find_moves "$1" $folders
     parts_to "$1" "$2"
     [ -n "$moves$parts" ] || return 0
-    [ -n "$long" ] || ! copies $moves || { echo copies && exit 0; }
+    ! copies $moves || may_take_long
     { printf '%s data\n' $before && left_parts $parts; } >"run/.tmp-$1.moving"
     settle "run/.tmp-$1.moving"
     mv -f -- "run/.tmp-$1.moving" "run/$1.moving"
     refill=
-    ! grep -qs '^refill$' "conf/$1/$2/es_cluster.folders" || refill=yes
+    ! is_record "conf/$1/$2" es_cluster.folders || ! grep -q '^refill$' "conf/$1/$2/es_cluster.folders" || refill=yes
     set -f
-    role=$1 generation=$2 user=$3
+    role=$1 generation=$2 user=$runs_as
     set -- $moves
     set +f
     while [ $# -gt 0 ]; do
@@ -162,7 +163,7 @@ moved() {
         if [ "$kind" = part ]; then remember_part "$1" "$from" "$pattern"; else remember "$1" "$from"; fi
     done <"run/$1.moving"
     data_of "$1" current
-    if [ -r "conf/$1/current/es_cluster.folders" ]; then
+    if is_record "conf/$1/current" es_cluster.folders; then
         while read -r word _ path pattern; do
             [ "$word" = part ] || continue
             set_aside "$path" "$pattern" $folders
@@ -181,8 +182,10 @@ set_aside() {
         for file in "$data"/$pattern; do
             [ -e "$file" ] || continue
             inside=${file#"$data"/}
-            mkdir -p -- "$data/.es_cluster-before/${inside%/*}"
-            mv -f -- "$file" "$data/.es_cluster-before/$inside"
+            # Earlier releases made this folder as root.
+            [ ! -d "$data/.es_cluster-before" ] || ensure_owner "$(owner_of "$data")" "$data/.es_cluster-before"
+            as_owner "$data" mkdir -p -- "$data/.es_cluster-before/${inside%/*}" </dev/null
+            as_owner "$data" mv -f -- "$file" "$data/.es_cluster-before/$inside" </dev/null
         done
     done
 }

@@ -5,8 +5,8 @@ use super::machine::RemoteHost;
 use super::{Script, Transport};
 use crate::desired::{DesiredHost, Instance, UNIT_FOLDER};
 use crate::host::{FailureKind, HostError};
-use crate::inventory::{Hold, UndoRecord, printable};
-use crate::model::sh_quote;
+use crate::inventory::{ACCOUNT_FUNCTIONS, Hold, UndoRecord, printable};
+use crate::model::{script_with_functions, sh_quote};
 use std::fmt::Write as _;
 use std::time::Duration;
 
@@ -109,6 +109,7 @@ impl<T: Transport> RemoteHost<T> {
         let lines = lines.clamp(1, TAIL_LINES);
         let console = format!("{}/console.log", instance.log_dir);
         let mut sh = String::from("LC_ALL=C; export LC_ALL\n");
+        let folder = sh_quote(&instance.log_dir);
         let mut paths = vec![&console];
         paths.extend(instance.process.logs.iter().filter(|path| **path != console));
         for path in paths {
@@ -117,7 +118,8 @@ impl<T: Transport> RemoteHost<T> {
             _ = writeln!(
                 sh,
                 "log=$(ls -td -- {word} 2>/dev/null | head -n 1)\n\
-                 if [ -s \"$log\" ]; then echo \"--- $log\"; tail -c {TAIL_BYTES} <\"$log\" | tail -n {lines}; echo; fi"
+                 if [ -f \"$log\" ] && [ -s \"$log\" ]; then echo \"--- $log\"; \
+                 as_owner {folder} tail -c {TAIL_BYTES} -- \"$log\" 2>&1 | tail -n {lines}; echo; fi"
             );
         }
         let unit = sh_quote(&instance.unit);
@@ -126,7 +128,8 @@ impl<T: Transport> RemoteHost<T> {
             "if [ -d /run/systemd/system ] && [ -e {UNIT_FOLDER}/{unit} ]; then echo \"--- journal of \"{unit}; \
              journalctl -q --no-pager -o short-iso -n {lines} -u {unit} 2>/dev/null | tail -c {TAIL_BYTES}; fi"
         );
-        let text = self.script("reading the logs", Script::new(sh).repeatable(), RECORD_WITHIN).await?;
+        let script = Script::new(script_with_functions(ACCOUNT_FUNCTIONS, &sh)).repeatable();
+        let text = self.script("reading the logs", script, RECORD_WITHIN).await?;
         let text = String::from_utf8_lossy(&text);
         Ok(text.lines().filter(|line| !line.is_empty()).map(|line| printable(line, TAIL_WIDTH)).collect())
     }

@@ -5,7 +5,7 @@ use super::machine::RemoteHost;
 use super::{ByteSource, FileUpload, Transport};
 use crate::desired::{DesiredHost, Instance, Software};
 use crate::host::{FailureKind, HostError};
-use crate::inventory::{OBSERVE_FUNCTIONS, below, folders, is_debris, temporary_names};
+use crate::inventory::{OBSERVE_FUNCTIONS, below, folders, folders_of, is_debris, scheduler, temporary_names};
 use crate::model::sh_quote;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -22,7 +22,7 @@ const COLLECT_WITHIN: Duration = Duration::from_mins(10);
 const COLLECT: &str = include_str!("collect.sh");
 
 impl<T: Transport> RemoteHost<T> {
-    /// Makes the prefix with its folders and the users; removes the leftovers in `debris`.
+    /// Makes the prefix with its folders and the users, and protects the lock and the records; removes the leftovers in `debris`.
     pub(super) async fn prepare(
         &self,
         host: &DesiredHost,
@@ -47,12 +47,32 @@ impl<T: Transport> RemoteHost<T> {
                 );
             }
         }
-        for (path, owner) in &folders(host, instances) {
-            calls.add("folder", [owner.as_str(), path]);
+        for (path, instance) in &folders(host, instances) {
+            if instance.is_some() {
+                calls.add("make_folder", [path.as_str()]);
+            } else {
+                calls.add("folder", ["", path]);
+            }
         }
-        for path in debris {
+        calls.raw("long=yes\n");
+        for instance in instances {
+            let role = instance.id.role.as_str();
+            calls.add("current_user", [role, &host.account(instance.run_as.as_ref())]);
+            calls.add("hand_over", [role].into_iter().chain(folders_of(host, instance).iter().map(String::as_str)));
+            calls.add("handed_over", [role]).add("protect_generations", [role]);
+            for path in temporary_names(host, instance).iter().filter(|path| debris.contains(path)) {
+                calls.add("as_user \"$runs_as\" rm -rf --", [path.as_str()]);
+            }
+        }
+        for path in debris.iter().filter(|path| !aside.contains(path)) {
             calls.add("rm -rf --", [path.as_str()]);
         }
+        match scheduler(instances) {
+            Some(scheduler) => calls
+                .add("current_user", [scheduler.id.role.as_str(), &host.account(scheduler.run_as.as_ref())])
+                .raw("protect_lock \"$runs_as\"\n"),
+            None => calls.add("protect_lock", [""]),
+        };
         // First the prefix, because everything else runs in it.
         let prefix = sh_quote(&host.prefix);
         let made = super::Script::new(format!("umask 022; mkdir -p -- {prefix}"));

@@ -33,7 +33,7 @@ remove_unit() {
 
 # take_unit ROLE GENERATION NAME: copies the unit of the generation; removes the unit if the generation has none
 take_unit() {
-    if [ -f "conf/$1/$2/systemd.service" ]; then
+    if is_record "conf/$1/$2" systemd.service; then
         ! cmp -s -- "conf/$1/$2/systemd.service" "$units/$3" || return 0
         may_write_units
         sent=$(($(wc -c <"conf/$1/$2/systemd.service")))
@@ -60,7 +60,7 @@ drop_boot() {
 }
 
 # entry ROLE: prints the supervisor that starts the role's current generation
-entry() { if [ -f "conf/$1/current/systemd.service" ]; then echo systemd; else echo supervisord; fi; }
+entry() { if is_record "conf/$1/current" systemd.service; then echo systemd; else echo supervisord; fi; }
 
 # show NAME: prints the state of a unit
 show() {

@@ -78,7 +78,8 @@ fn script(host: &DesiredHost, instance: &Instance, work: &TlsWork) -> Result<(Ca
         }
         TlsWork::StageOfParameters { chain, key_file } => {
             files.add("certificate.pem", 0o600, &pem(chain))?;
-            calls.add("begin_next", [role]).add("receive", [role]).add("copy_key", [role, key_file.as_str()]);
+            calls.add("begin_next", [role]).add("receive", [role]);
+            calls.add("copy_key", [role, key_file.as_str(), host.account(instance.run_as.as_ref()).as_str()]);
             tls.client.is_some()
         }
     };

@@ -34,10 +34,12 @@ receive() {
     rm -f -- "$at/sent"
 }
 
-# copy_key ROLE FILE: takes the key from a file of the current generation
+# copy_key ROLE FILE USER: takes the key from a file of the current generation
+# shellcheck disable=SC2154 # current_user sets $runs_as
 copy_key() {
-    (umask 077 && sed -n '/-----BEGIN .*PRIVATE KEY-----/,/-----END .*PRIVATE KEY-----/p' "conf/$1/current/$2" \
-        >"tls/$1/next/key.pem")
+    current_user "$1" "$3"
+    (umask 077 && as_user "$runs_as" sed -n '/-----BEGIN .*PRIVATE KEY-----/,/-----END .*PRIVATE KEY-----/p' \
+        "conf/$1/current/$2" >"tls/$1/next/key.pem")
     [ -s "tls/$1/next/key.pem" ] || die "conf/$1/current/$2 has no private key in PEM"
 }
 
@@ -91,6 +93,7 @@ trust() {
 
 # install_next ROLE USER: puts the prepared files into place. Services watch them, so all are written before the first rename.
 install_next() (
+    current_user "$1" "$2"
     cd "tls/$1" || exit
     # A repeated operation finds them in place.
     [ -f next/manifest ] || exit 0
@@ -102,7 +105,7 @@ install_next() (
             continue
         fi
         (umask 077 && cat -- "next/$file" >".tmp-$file")
-        case $file in *certificate.pem) chmod 644 ".tmp-$file" ;; *.pem) own "$2" ".tmp-$file" ;; esac
+        case $file in *certificate.pem) chmod 644 ".tmp-$file" ;; *.pem) own "$runs_as" ".tmp-$file" ;; esac
         files="$files $file"
     done
     settle_all .

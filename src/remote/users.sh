@@ -1,20 +1,4 @@
 # Users and groups of services, after the functions of change.sh.
-# A USER of these functions is `NAME` or `NAME:GROUP`; an empty one is the login user.
-
-# group_of USER: prints its group; the primary one unless it names another
-group_of() { case $1 in *:*) printf '%s\n' "${1#*:}" ;; *) id -g -- "$1" ;; esac; }
-
-# as_user USER WORD…: runs a command as a user with all groups of that user, if we are root. util-linux before 2.31 has
-# no `--init-groups`, so the groups are given as numbers.
-as_user() {
-    user=$1
-    shift
-    if [ -n "$user" ] && is_root; then
-        set -- setpriv "--reuid=$(id -u -- "${user%%:*}")" "--regid=$(group_of "$user")" \
-            "--groups=$(id -G -- "${user%%:*}" | tr ' ' ,)" "$@"
-    fi
-    "$@"
-}
 
 # own USER PATH…: gives paths to a user and the user's group, if we are root
 own() {

@@ -75,6 +75,7 @@ pub(super) fn change_line<'a>(change: &Change, diffs: &Diffs<'a>) -> ChangeLine<
             let (by, at) = (printable(&applied.by, LONGEST), printable(&applied.at, LONGEST));
             line('~', &format!("the platform's description, in place of the one that {by} applied at {at}"))
         }
+        Change::UnwantedDescription { .. } => line('-', "the platform's description"),
         Change::Boot { host, path, from, to } => {
             file_outside_prefix(&path.replace(host.as_str(), "*"), *from, *to, "starts everything at boot")
         }
@@ -200,6 +201,7 @@ pub(super) fn change_line<'a>(change: &Change, diffs: &Diffs<'a>) -> ChangeLine<
         }
         Change::Overridden(found) => line(if found.accepted.is_some() { '=' } else { '~' }, &override_line(found)),
         Change::Debris { paths, .. } => line('-', &format!("left behind by an interrupted run: {}", list(paths))),
+        Change::Unprotected { paths, .. } => line('~', &format!("owner and mode of {}", list(paths))),
         Change::Leaving { running, drained, .. } => {
             let how = match (running, drained) {
                 (true, _) => "still runs",
@@ -234,9 +236,11 @@ fn topic(change: &Change) -> Topic {
         | Change::Supervisor { .. }
         | Change::Boot { .. }
         | Change::Description { .. }
+        | Change::UnwantedDescription { .. }
         | Change::Kernel { .. }
         | Change::Packages { .. }
         | Change::Debris { .. }
+        | Change::Unprotected { .. }
         | Change::Unobserved { .. } => Topic::Host,
         Change::SoftwareMissing { .. } | Change::SoftwareDamaged { .. } | Change::Software { .. } => Topic::Software,
         Change::File { .. } | Change::Mode { .. } | Change::Certificate { .. } | Change::Trust { .. } => Topic::File,

@@ -249,7 +249,7 @@ impl SimHost {
                 world.note(Effect::Purged { instance: InstanceId::new(role.clone(), self.name.clone()) });
             }
             Op::Describe { host, description } => {
-                machine.description = Some(description.record.clone());
+                machine.description = host.carries_description.then(|| description.record.clone());
                 wrote.push(format!("{}/description/current", host.prefix));
             }
             Op::RecordDestroy { host, record } => {

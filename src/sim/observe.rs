@@ -51,6 +51,7 @@ pub(super) fn observe(machine: &SimMachine, wanted: &ObservationRequest) -> Host
         maintenance: machine.maintenance.clone(),
         description: machine.description.clone(),
         debris: machine.debris.iter().cloned().collect(),
+        unprotected: Vec::new(),
     }
 }
 

@@ -10,7 +10,7 @@ use es_cluster::host::{HookTime, Question, Services as _};
 use es_cluster::inventory::Observation;
 use es_cluster::model::{HostName, InstanceId, Name, ServiceName};
 use es_cluster::plan::GateKind;
-use es_cluster::probe::{Dial, DialError, ExecAnswer, ExecLimits, Prober};
+use es_cluster::probe::{Dial, DialError, ExecAnswer, ExecLimits, Prober, ProgramUser};
 use es_cluster::remote::Stream;
 use serde::Deserialize;
 use std::borrow::Cow;
@@ -88,7 +88,13 @@ impl Dial for Replay {
         Ok(Box::new(ours))
     }
 
-    async fn exec(&self, _: &HostName, _: Option<&str>, _: &[String], _: ExecLimits) -> Result<ExecAnswer, DialError> {
+    async fn exec(
+        &self,
+        _: &HostName,
+        _: ProgramUser<'_>,
+        _: &[String],
+        _: ExecLimits,
+    ) -> Result<ExecAnswer, DialError> {
         let recorded = self.answers.get("*").and_then(|answers| answers.get("exec"));
         let file = recorded.ok_or_else(|| DialError::Failed("nothing is recorded of this program".to_owned()))?;
         Ok(ExecAnswer { code: Some(0), stdout: fs::read(folder().join(file)).expect(file), stderr: Vec::new() })

@@ -130,6 +130,7 @@ fn hostile() -> Fleet {
         Change::Setting { service, instance: None, setting: name("s"), observed: setting.clone(), repair: setting },
         Change::Orphan { host: instance.host.clone(), role: HOSTILE.to_owned(), running: true },
         Change::Debris { host: instance.host.clone(), paths: vec![HOSTILE.to_owned()] },
+        Change::Unprotected { host: instance.host.clone(), paths: vec![HOSTILE.to_owned()] },
         Change::SoftwareDamaged {
             host: instance.host.clone(),
             folder: HOSTILE.to_owned(),

@@ -31,6 +31,14 @@ fn a_saved_plan_of_the_last_release_applies_and_waits_for_heartbeats() {
     assert!(report.contains(" sent, 0 missing"));
     assert!(changing().iter().all(|pid| !before.contains(pid)), "each changed instance has restarted");
     assert_eq!(lab.pid("opensearch", "app1"), search_node);
+
+    // The release has left the lock open to all users. Closing it restarts nothing.
+    let running = || [changing(), vec![lab.pid("opensearch", "app1")]].concat();
+    let before = running();
+    let plan = lab.esplan(&["--detailed-exitcode"]).expect(2).stdout;
+    assert!(plan.contains("owner and mode of run/lock"), "{plan}");
+    lab.esapply(&[]).expect(0);
+    assert_eq!(running(), before);
     lab.esplan(&["--detailed-exitcode"]).expect(0);
     let lines = await_lines(&ask_open(&lab.address(1)), &[writer.finish()], Duration::from_mins(2));
     assert_eq!(lines, LineCount::default());

@@ -69,3 +69,25 @@ fn a_snapshot_from_before_an_edit_shows_its_changed_files_and_removals() {
         }
     }
 }
+
+#[test]
+fn a_host_can_go_without_the_description() {
+    let lab = converged("undescribed", &CLUSTER.replace("node[1-3]", "node[1-2]").replace(".[1-3]", ".[1-2]"));
+    let has_description = |host: &str| lab.prefix(host).join("description").exists();
+    let second = format!("node2 address=\"{}\" transport=\"local\" description=#false;", lab.address(2));
+    lab.edit("\"node[1-2]\" address", &format!("{second} node1 address"));
+    lab.edit(".[1-2]", ".1");
+    let before = lab.pid("redis", "node2");
+    assert!(has_description("node2"));
+    lab.esapply(&[]).expect(0);
+    assert!(has_description("node1") && !has_description("node2"));
+    assert_eq!(lab.pid("redis", "node2"), before);
+    lab.esplan(&["--detailed-exitcode"]).expect(0);
+
+    lab.edit("databases 16", "databases 17");
+    lab.esapply(&[]).expect(0);
+    assert!(!has_description("node2"));
+    let recovered = lab.esplan(&["recover", &lab.prefix("node1").to_string_lossy(), "--out", "copy"]).expect(0).text();
+    assert!(!recovered.contains("node2"), "{recovered}");
+    assert!(fs::read_to_string(lab.controller.join("copy/cluster.kdl")).expect("the file").contains("databases 17"));
+}

@@ -212,13 +212,14 @@ fn cluster_in(common: &CommonFlags, folder: &Path, description: &Description) ->
 /// The descriptions that hosts carry, and the hosts without an answer, each with the reason.
 type Answers = (Vec<(String, Description)>, Vec<(String, NoDescription)>);
 
-/// Asks all hosts of a cluster. `base` has the keys that they are known by.
+/// Asks all hosts of a cluster that carry its description. `base` has the keys that they are known by.
 async fn ask_all(cluster: &Cluster, base: &Path, terminal: &Terminal) -> Result<Answers, CliError> {
-    terminal.complain(&format!("comparing with {}\n", count(cluster.hosts.len(), "host")));
+    let carriers = cluster.hosts.iter().filter(|(_, host)| host.carries_description);
+    terminal.complain(&format!("comparing with {}\n", count(carriers.clone().count(), "host")));
     let unusable = |error: SettingsError| CliError::new(error.to_string());
     let mut ssh_hosts = SshHosts::of_operator(base).map_err(unusable)?;
     let mut asked = Vec::new();
-    for (name, host) in &cluster.hosts {
+    for (name, host) in carriers {
         let prefix = host.prefix.as_ref().unwrap_or(&cluster.prefix).trim_end_matches('/').to_owned();
         let ssh = match host.transport {
             TransportKind::Local => None,

@@ -32,6 +32,8 @@ node! {
         processor: Option<Processor> = prop("processor", one_of(&Processor::NAMES)).optional("that of `cluster`"),
         /// Its zone: hosts that can fail together, such as a rack or a data centre.
         zone: Option<ZoneName> = prop("zone", of()).optional("none"),
+        /// Whether it carries a copy of the files that the platform is made from.
+        description: bool = prop("description", of()).or("#true"),
         /// A label for selectors: `on="label:disk=ssd"`.
         labels: IndexMap<String, String> = labels(),
         /// How to connect to this host. The `ssh` of `cluster`, then `~/.ssh/config`, supply the rest.
@@ -87,6 +89,8 @@ pub struct HostSpec {
     pub processor: Processor,
     /// The zone that it is in.
     pub zone: Option<ZoneName>,
+    /// Whether it carries the platform's description.
+    pub carries_description: bool,
     /// Labels for selectors.
     pub labels: IndexMap<String, String>,
     /// The number in its own name (`node7` → 7), plus its `number-offset`.
@@ -257,6 +261,7 @@ impl HostNode {
             prefix: self.prefix.as_ref().map(|prefix| prefix.value.clone()).or(sandbox),
             processor: self.processor.unwrap_or(cluster.processor),
             zone: self.zone.clone(),
+            carries_description: self.description,
             labels: self.labels.clone(),
             number: number
                 .or_else(|| range::number_in(name))

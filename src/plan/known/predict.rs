@@ -23,6 +23,7 @@ pub(in crate::plan) fn after(
         host.facts.missing_users.clear();
         host.undo.clear();
         host.debris.clear();
+        host.unprotected.clear();
         host.software.extend(declared.software.keys().map(|folder| (folder.clone(), SoftwareObservation::Intact)));
         if let Supervisor::Supervisord(own) = &declared.supervisor {
             let config = Some(Digest::of(own.config.as_bytes()));

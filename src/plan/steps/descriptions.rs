@@ -1,8 +1,8 @@
-//! The platform's description: the files that it is made from, which every host carries. The last one also tells
+//! The platform's description: the files that it is made from, which the hosts carry. The last one also tells
 //! whether a plan would undo what another operator has applied since, and which hosts were deleted from the file.
 
 use super::provide;
-use crate::desired::DescriptionRecord;
+use crate::desired::{DescriptionRecord, DesiredHost};
 use crate::model::{HostName, InstanceId};
 use crate::plan::rules::Safety;
 use crate::plan::sequence::StepDraft;
@@ -86,6 +86,7 @@ fn told(applied: &DescriptionRecord) -> String {
 
 /// Writes the description to all hosts when one of them lacks it, or when another operator applies the same files: then all
 /// carry the same bytes, and know who applied last. It comes after the steps in `before`, which may prepare new hosts.
+/// The same step removes it from a host that is declared to have none.
 pub(in crate::plan) fn write<'a>(input: &PlanInput<'_>, before: &'a [StepDraft]) -> Vec<StepDraft> {
     let Some(declared) = input.platform.description.as_ref() else {
         return Vec::new();
@@ -98,23 +99,27 @@ pub(in crate::plan) fn write<'a>(input: &PlanInput<'_>, before: &'a [StepDraft])
     let is_prepared =
         |host: &HostName| new.contains(host) || input.host(host).is_some_and(|observed| observed.prepared);
     let hosts = input.platform.hosts.values().filter(|host| !host.idle && provide::may(input, &host.name));
-    let hosts: Vec<&HostName> = hosts.map(|host| &host.name).filter(|host| is_prepared(host)).collect();
+    let hosts = hosts.filter(|host| is_prepared(&host.name));
+    let (mut carriers, others): (Vec<&DesiredHost>, Vec<&DesiredHost>) =
+        hosts.partition(|host| host.carries_description);
     let carried = |host: &HostName| input.host(host).and_then(|observed| observed.description.as_ref());
-    let lacks_it = |host: &&HostName| {
-        carried(host).is_none_or(|record| {
+    let lacks_it = |host: &&DesiredHost| {
+        carried(&host.name).is_none_or(|record| {
             let is_own = (&record.by, &record.from) == (&declared.record.by, &declared.record.from);
             // The operator's name alone makes no plan.
             record.meaning != declared.record.meaning || (!before.is_empty() && !is_own)
         })
     };
-    if !hosts.iter().any(lacks_it) {
-        return Vec::new();
+    if !carriers.iter().any(lacks_it) {
+        carriers.clear();
     }
-    let step = |host: &HostName| {
-        let reason = vec![Reason::Missing(vec!["the platform's description".to_owned()])];
-        StepDraft::new(format!("describe {host}"), StepKind::Describe { host: host.clone() }, reason)
+    let step = |host: &DesiredHost| {
+        let missing = Reason::Missing(vec!["the platform's description".to_owned()]);
+        let reason = if host.carries_description { missing } else { Reason::Undeclared };
+        StepDraft::new(format!("describe {}", host.name), StepKind::Describe { host: host.name.clone() }, vec![reason])
     };
-    hosts.into_iter().map(step).collect()
+    let unwanted = others.into_iter().filter(|host| carried(&host.name).is_some());
+    unwanted.chain(carriers).map(step).collect()
 }
 
 #[cfg(test)]

@@ -115,6 +115,7 @@ fn prepare(host: &DesiredHost, changes: &[&Change], selected: &[&Facts<'_>]) -> 
     for change in changes {
         match change {
             Change::Unprepared { missing: folders, .. } => missing.extend(folders.iter().cloned()),
+            Change::Unprotected { .. } => missing.push("protection against other users".to_owned()),
             Change::Debris { paths, .. } => debris.extend(paths.iter().cloned()),
             _ => {}
         }

@@ -30,6 +30,7 @@ pub(crate) fn desired_host(at: &str) -> DesiredHost {
         units: format!("es_cluster-test:{at}"),
         boot: None,
         idle: false,
+        carries_description: true,
         prefix,
     }
 }

@@ -222,6 +222,7 @@ fn host(name: &HostName) -> DesiredHost {
         units: String::new(),
         boot: None,
         idle: false,
+        carries_description: true,
     }
 }
 

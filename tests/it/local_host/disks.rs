@@ -11,7 +11,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 /// An instance with these data folders beside the prefix, and a generation that names them.
-fn on(lab: &Lab, data: &[&str], log: Option<&str>) -> Arc<Instance> {
+pub(super) fn on(lab: &Lab, data: &[&str], log: Option<&str>) -> Arc<Instance> {
     let mut one = Arc::unwrap_or_clone(lab.instance("thing", "exec sleep 600", vec![]));
     let folder = |name: &&str| lab.disk(name);
     let part = |folder: &str| DiskPart {
@@ -58,7 +58,7 @@ fn put(path: &Path, text: &str) {
     fs::write(path, text).expect("written");
 }
 
-async fn switch(lab: &Lab, one: &Arc<Instance>) -> Result<(), HostError> {
+pub(super) async fn switch(lab: &Lab, one: &Arc<Instance>) -> Result<(), HostError> {
     let (host, instance) = (|| Arc::clone(&lab.host), || Arc::clone(one));
     lab.run(Op::Render { host: host(), instance: instance() }).await?;
     lab.run(Op::Switch { host: host(), instance: instance(), to: one.content_generation }).await

@@ -101,6 +101,7 @@ impl Lab {
             }),
             units: "es_cluster-lab:node1".to_owned(),
             idle: false,
+            carries_description: true,
             boot: None,
             prefix: prefix.clone(),
         };

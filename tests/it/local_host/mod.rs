@@ -10,6 +10,7 @@ mod maintenance;
 mod ports;
 mod processes;
 mod resident;
+mod service_user;
 mod shells;
 mod software;
 mod strangers;

@@ -170,6 +170,7 @@ fn desired_host(name: HostName, spec: &Spec) -> DesiredHost {
             })
         },
         idle: false,
+        carries_description: true,
         boot: spec.boot.then(|| Boot { script: format!("start {}", spec.systemd), unit: "[Service]".to_owned() }),
         prefix,
     }

@@ -1,0 +1,101 @@
+# The owners of an instance's folders and records, after the functions of change.sh. Folders and keys belong to the user of
+# the current generation: a new user gets them at the switch, while the instance is stopped.
+# shellcheck disable=SC2154 # user_of sets $runs_as, used_by sets $folders
+
+# belongs_to USER PATH
+belongs_to() {
+    if [ -z "$1" ]; then set -- 0 "$2"; else set -- "$(id -u -- "${1%%:*}")" "$2"; fi
+    [ "$(stat -c %u -- "$2")" = "$1" ]
+}
+
+# give_folder USER PATH: gives a folder with its content to a user. Root gets only the folder: it can use any content, and
+# `is_record` would believe a file of a service's user that has become root's.
+give_folder() {
+    if [ -z "$1" ]; then chown -h -- 0 "$2"; else chown -hR -- "${1%%:*}:$(group_of "$1")" "$2"; fi
+}
+
+# ensure_owner USER PATH: gives a folder to a user, unless it has that owner
+ensure_owner() { ! is_root || belongs_to "$1" "$2" || give_folder "$1" "$2"; }
+
+# give_files USER FOLDER NAME…: gives the files that exist to a user. The folder is ours.
+give_files() {
+    is_root || return 0
+    receiver=$1 within=$2
+    shift 2
+    for name; do
+        # A subfolder could be a link.
+        case $name in */*) continue ;; esac
+        [ ! -f "$within/$name" ] || belongs_to "$receiver" "$within/$name" || own "${receiver:-root}" "$within/$name"
+    done
+}
+
+give_keys() { give_files "$1" "$2" key.pem keystore.pem client.pem; }
+
+# current_user ROLE USER: sets $runs_as to the user of the current generation, or else to the declared USER
+current_user() {
+    user_of "conf/$1/current" "$2"
+    [ -z "$runs_as" ] || [ "$runs_as" = "$2" ] || has_user "$runs_as" || runs_as=$2
+}
+
+# hand_over ROLE FOLDER…: gives these folders, the current data and the keys to $runs_as. The record `handing` stays until
+# `handed_over`. While it exists, the owner of a folder says nothing about its content.
+hand_over() {
+    is_root || return 0
+    role=$1 interrupted=
+    shift
+    [ ! -e "run/$role.handing" ] || interrupted=yes
+    used_by "$role"
+    for path in "$@" $folders; do
+        [ -d "$path" ] || continue
+        [ -n "$interrupted" ] || ! belongs_to "$runs_as" "$path" || continue
+        may_take_long
+        [ -e "run/$role.handing" ] || { : >"run/$role.handing" && settle run; }
+        give_folder "$runs_as" "$path"
+    done
+    give_keys "$runs_as" "tls/$role"
+}
+
+handed_over() { erase "run/$1.handing"; }
+
+# protect_lock USER: any user that can open the lock can hold it. USER runs scheduled jobs, which need it.
+protect_lock() {
+    [ -e run/lock ] || (umask 077 && : >>run/lock)
+    ! is_lock_protected "$1" || return 0
+    chmod 600 run/lock
+    [ -n "$1" ] && is_root || return 0
+    chgrp -- "$(group_of "$1")" run/lock
+    chmod 640 run/lock
+}
+
+# put_over FILE PATH: renames a file to a name that a service's user can write. Without -T, which BusyBox lacks before 1.34,
+# mv would follow a link to a folder.
+put_over() {
+    [ ! -d "$2" ] || rm -rf -- "$2"
+    case $(mv --help 2>&1) in *-T*) mv -fT -- "$1" "$2" ;; *) mv -f -- "$1" "$2" ;; esac
+}
+
+# protect_generation FOLDER: takes the record `secrets` from the service's user, to whom earlier releases gave it. Where that
+# user can add names, it also takes the two that are read without `is_record`: supervisord includes every supervisor.conf,
+# and passes over a folder.
+protect_generation() {
+    is_root && belongs_to '' "$1" || return 0
+    if [ -k "$1" ] && ! is_record "$1" supervisor.conf; then
+        rm -rf -- "$1/supervisor.conf"
+        mkdir -- "$1/supervisor.conf"
+    fi
+    [ -k "$1" ] || [ -e "$1/secrets" ] || return 0
+    ! belongs_to '' "$1/secrets" 2>/dev/null || return 0
+    # A copy, because the user may have the file open.
+    copy=$1/../.tmp-secrets
+    (umask 077 && : >"$copy")
+    [ ! -f "$1/secrets" ] || [ -L "$1/secrets" ] || as_owner "$1/secrets" cat -- "$1/secrets" >"$copy"
+    settle "$copy"
+    put_over "$copy" "$1/secrets"
+}
+
+# protect_generations ROLE
+protect_generations() {
+    for generation in "conf/$1"/*; do
+        [ -L "$generation" ] || [ ! -e "$generation/manifest" ] || protect_generation "$generation"
+    done
+}

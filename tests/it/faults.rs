@@ -201,7 +201,8 @@ fn a_fault_is_a_warning_of_an_empty_plan_and_a_line_of_the_status() {
             let inventory = observed_with(fault, &cluster, &platform).await;
             let plan = planned(&platform, &inventory, None);
             assert!(plan.steps.is_empty() && plan.refusals.is_empty(), "{plan:?}");
-            assert!(plan.warnings[0].message.starts_with(&format!("store: {fault}: a, b")), "{:?}", plan.warnings);
+            let warns = plan.warnings.iter().any(|one| one.message.starts_with(&format!("store: {fault}: a, b")));
+            assert!(warns, "{:?}", plan.warnings);
             let status = render::status(&platform, &inventory);
             assert!(
                 status.text(false).starts_with(&format!("{verdict}  3 of 3 serve\n  {fault}: {fault}: a, b\n")),

@@ -114,6 +114,7 @@ mod tools;
 mod trust;
 mod units;
 mod upgrade;
+mod users;
 mod valkey;
 mod versions;
 mod waves;

@@ -35,6 +35,8 @@ impl Warning {
     pub const FOREIGN_UNDO: &str = "foreign-undo";
     /// The plan is made from a snapshot that was taken with other files.
     pub const PREVIEW: &str = "preview";
+    /// A service runs as root because no user is declared.
+    pub const RUNS_AS_ROOT: &str = "runs-as-root";
 }
 
 /// One thing that the plan does not do, or does later.

@@ -3,7 +3,7 @@
 use super::flow::{applied, applied_with, blocked, blocked_by, changed, edited, flowing, host, id, name, queue};
 use crate::platform::drive::{How, paused, settle};
 use es_cluster::desired::Platform;
-use es_cluster::plan::{ActionKind, PlanOptions};
+use es_cluster::plan::{ActionKind, PlanOptions, Warning};
 use es_cluster::sim::{Behaviour, Crash, Effect, FaultTime, Faults, FlowCause, FlowPart, SimCluster};
 use serde_json::Value;
 use std::time::Duration;
@@ -288,7 +288,8 @@ fn a_waiver_lets_a_change_interrupt_the_lines_and_they_are_still_counted() {
             applied_with(&cluster, &platform, &PlanOptions { waivers, ..PlanOptions::default() }, &How::default())
                 .await;
         run.assert_done();
-        assert!(run.plan.warnings.is_empty() && run.heartbeats().count.missing > Some(0));
+        assert!(run.plan.warnings.iter().all(|warning| warning.name.as_str() == Warning::RUNS_AS_ROOT));
+        assert!(run.heartbeats().count.missing > Some(0));
     });
 }
 

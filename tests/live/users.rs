@@ -1,0 +1,211 @@
+//! Root beside the user of a service, with a real Redis: what that user plants changes nothing outside, and a running
+//! platform can get another user.
+
+use crate::canary::redis;
+use crate::lab::{Lab, Ran};
+use std::fs;
+use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+const CLUSTER: &str = r#"
+cluster "{cluster}" { user "es_cluster"; supervisor "supervisord"; }
+versions { supervisord "4.3.0"; redis "6.2.14"; }
+rollout { canary 1 soak="1s"; batch 1; on-failure "rollback"; }
+hosts { node1 address="{network}.1" transport="local"; }
+roles { redis on="node1" { databases 16; }; }
+"#;
+
+/// The text of each file that only root may read.
+const PRIVATE: &str = "only-root-may-read-this";
+
+/// Whether a script succeeds as a user, in the prefix of node1.
+fn succeeds_as(user: &str, lab: &Lab, script: &str) -> bool {
+    let mut shell = Command::new("runuser");
+    shell.args(["-u", user, "--", "sh", "-ec", script]).current_dir(lab.prefix("node1"));
+    shell.status().expect("runuser").success()
+}
+
+/// A folder outside the prefix that only root may enter.
+struct Outside<'a> {
+    lab: &'a Lab,
+    folder: PathBuf,
+    listing: String,
+}
+
+impl<'a> Outside<'a> {
+    fn beside(lab: &'a Lab) -> Self {
+        let folder = lab.controller.with_file_name("outside");
+        fs::create_dir(&folder).expect("a folder");
+        fs::set_permissions(&folder, fs::Permissions::from_mode(0o700)).expect("mode");
+        for name in ["file", "placed", "old.log"] {
+            fs::write(folder.join(name), format!("{PRIVATE}\n")).expect("written");
+        }
+        Self { lab, listing: listing(&folder), folder }
+    }
+
+    /// Runs a script as the service's user. `$outside` is this folder.
+    #[track_caller]
+    fn plant(&self, script: &str) {
+        assert!(succeeds_as("es_cluster", self.lab, &format!("outside={}\n{script}", self.folder.display())));
+    }
+
+    /// Fails the test if a command has changed, printed or copied anything of this folder.
+    #[track_caller]
+    fn is_untouched_by(&self, ran: Ran) -> Ran {
+        assert_eq!(listing(&self.folder), self.listing, "{}", ran.text());
+        assert!(!ran.text().contains(PRIVATE), "{}", ran.text());
+        let copies = Command::new("grep").args(["-rls", PRIVATE]).arg(&self.lab.hosts).output().expect("grep").stdout;
+        assert_eq!(String::from_utf8_lossy(&copies), "", "{}", ran.text());
+        ran
+    }
+}
+
+/// Name, owner, mode, size and time of the last change of everything in a folder.
+fn listing(folder: &Path) -> String {
+    let found = Command::new("find").arg(folder).args(["-printf", "%p %U %m %s %C@\n"]).output().expect("find");
+    String::from_utf8_lossy(&found.stdout).into_owned()
+}
+
+/// Gives Redis what other services have: a file that it writes itself, a placed file, and a log in a subfolder.
+fn extend_module(lab: &Lab) {
+    let path = lab.controller.join("modules/redis.kdl");
+    let additions = [
+        (
+            "    process {\n",
+            "    service-owned \"own.store\"\n    process {\n        log \"{{ dirs.log }}/old/old.log\"\n",
+        ),
+        (
+            "    files {\n",
+            "    files {\n        \"{{ dirs.data }}/sub/placed\" content=\"{{ databases }}\" on-change=\"restart\" \
+             when=\"databases > 20\"\n",
+        ),
+    ];
+    let module = additions.iter().fold(fs::read_to_string(&path).expect("the module"), |module, (line, extended)| {
+        assert!(module.contains(line), "{line}");
+        module.replacen(line, extended, 1)
+    });
+    fs::write(path, module).expect("written");
+}
+
+/// Every name that root reads in a generation, and that this one lacks.
+const RECORDS: &str = r#"
+cd conf/redis/current
+mkdir .placed
+echo planted >.placed/0
+printf '0\t644\t0\t%s\n' "$outside/planted" >.placed/index
+echo "data $outside" >es_cluster.folders
+echo '[Service]' >systemd.service
+touch phase-planted
+for name in own.store .tmp-carried; do ln -sfn "$outside/file" "$name"; done
+"#;
+
+#[test]
+fn what_the_user_of_a_service_plants_changes_and_shows_nothing_outside() {
+    let lab = Lab::new("planted", CLUSTER);
+    let outside = Outside::beside(&lab);
+    extend_module(&lab);
+    lab.esplan(&["lock"]).expect(0);
+    lab.esapply(&[]).expect(0);
+
+    outside.plant(RECORDS);
+    outside.plant(r#"rm -r run/redis/tmp; ln -s "$outside" run/redis/tmp"#);
+    lab.edit("databases 16", "databases 17");
+    outside.is_untouched_by(lab.esapply(&[])).expect(0);
+    outside.plant("echo kept >conf/redis/current/own.store");
+    outside.is_untouched_by(lab.run("esapply", &["rollback", "redis", "--yes"])).expect(0);
+    let own_store = lab.prefix("node1").join("conf/redis/current/own.store");
+    assert_eq!(fs::read_to_string(own_store).expect("the service's own file"), "kept\n");
+
+    outside
+        .plant(r#"for mark in moved copying made before; do ln -s "$outside/file" data/redis/.es_cluster-$mark; done"#);
+    let disk = lab.controller.with_file_name("disk");
+    lab.edit("databases 17", &format!("databases 21; data \"{}\" mount=#false", disk.display()));
+    outside.is_untouched_by(lab.esapply(&[])).expect(0);
+    assert_eq!(fs::read_to_string(disk.join("sub/placed")).expect("the placed file"), "21");
+
+    outside.plant(r#"ln -s "$outside" log/redis/old; ln -sf "$outside/file" log/redis/console.log"#);
+    let logs = outside.is_untouched_by(lab.esplan(&["logs", "redis"])).text();
+    assert!(logs.contains("Ready to accept connections"), "{logs}");
+    lab.edit("databases 21", "databases 22");
+    let failed_start = outside.is_untouched_by(lab.esapply(&[])).expect(4).text();
+    assert!(failed_start.contains("console.log") && failed_start.contains("Permission denied"), "{failed_start}");
+
+    outside.plant(&format!(r#"rm log/redis/console.log; cd {}; rm -r sub; ln -s "$outside" sub"#, disk.display()));
+    lab.edit("databases 22", "databases 23");
+    outside.is_untouched_by(lab.esplan(&[])).expect(0);
+    let failed_switch = outside.is_untouched_by(lab.esapply(&[])).text();
+    assert!(failed_switch.contains("switching redis"), "{failed_switch}");
+
+    outside.is_untouched_by(lab.run("esapply", &["destroy", "--confirm", &lab.cluster, "--purge-data"])).expect(0);
+    assert!(!disk.exists());
+}
+
+#[test]
+fn other_users_can_neither_hold_the_lock_nor_hide_an_edit() {
+    let secured = CLUSTER.replace("roles {", "secret \"word\" \"password\" from=\"file\"\nroles {");
+    let lab = Lab::new("records", &secured.replace("databases 16", "password \"word\""));
+    fs::write(lab.controller.join("password"), "made-up-for-this-test").expect("written");
+    lab.esplan(&["lock"]).expect(0);
+    lab.esapply(&[]).expect(0);
+    let may_lock = || succeeds_as("es_cluster", &lab, "flock -n 9 9<run/lock");
+    let may_forge = || succeeds_as("es_cluster", &lab, ": >>conf/redis/current/secrets");
+    assert!(!may_lock() && !may_forge());
+
+    // As earlier releases leave a host.
+    assert!(succeeds_as("root", &lab, "chmod 644 run/lock; chown es_cluster conf/redis/current/secrets"));
+    assert!(may_lock() && may_forge());
+    let plan = lab.esplan(&["--detailed-exitcode"]).expect(2).stdout;
+    assert!(plan.contains("owner and mode of run/lock, conf/redis/current/secrets"), "{plan}");
+    let before = lab.pid("redis", "node1");
+    lab.esapply(&[]).expect(0);
+    assert!(!may_lock() && !may_forge());
+    assert_eq!(lab.pid("redis", "node1"), before);
+    lab.esplan(&["--detailed-exitcode"]).expect(0);
+
+    assert!(succeeds_as("es_cluster", &lab, "echo 'maxclients 7' >>conf/redis/current/redis.conf"));
+    let plan = lab.esplan(&["--detailed-exitcode"]).expect(2).stdout;
+    assert!(plan.contains("redis.conf"), "{plan}");
+}
+
+#[test]
+fn a_running_platform_gets_another_user_canary_first() {
+    let two_hosts = CLUSTER.replace("node1 address=\"{network}.1\"", "\"node[1-2]\" address=\"{network}.[1-2]\"");
+    let lab =
+        Lab::new("new-user", &two_hosts.replace("user \"es_cluster\"; ", "").replace("\"node1\"", "\"node[1-2]\""));
+    let disk = lab.controller.with_file_name("disk");
+    lab.edit("databases 16", &format!("databases 16; on \"node2\" {{ data \"{}\" mount=#false; }}", disk.display()));
+    let owner = |path: PathBuf| fs::metadata(path).expect("it exists").uid();
+    let users = || ["node1", "node2"].map(|host| owner(format!("/proc/{}", lab.pid("redis", host)).into()));
+    // Redis saves only if it may write its folder.
+    let both_have_their_data = || {
+        for host in [1, 2] {
+            let answer = redis(&lab, host, "SAVE\r\nGET key").expect("an answer");
+            assert!(answer.starts_with("+OK") && answer.contains("value"), "{answer}");
+        }
+    };
+    lab.esplan(&["lock"]).expect(0);
+    let as_root = lab.esapply(&[]).expect(0).text();
+    assert!(as_root.contains("redis runs as root") && as_root.contains("user \"es_cluster\""), "{as_root}");
+    for host in [1, 2] {
+        redis(&lab, host, "SET key value").expect("an answer");
+    }
+
+    lab.edit("supervisor \"", "user \"es_cluster\"; supervisor \"");
+    assert!(!lab.esapply(&[]).expect(0).text().contains("as root"));
+    let first_users = users();
+    assert!(!first_users.contains(&0));
+    both_have_their_data();
+
+    lab.edit("databases 16", "run-as \"nobody\"; config { no-such-setting 1; }; databases 16");
+    lab.esapply(&[]).expect(4);
+    assert_eq!(users(), first_users);
+    both_have_their_data();
+
+    lab.edit("config { no-such-setting 1; }; ", "");
+    lab.esapply(&[]).expect(0);
+    assert_eq!(users(), [owner(disk); 2]);
+    assert_ne!(users(), first_users);
+    both_have_their_data();
+    lab.esplan(&["--detailed-exitcode"]).expect(0);
+}

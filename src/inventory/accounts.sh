@@ -68,6 +68,9 @@ is_record() {
     [ "${owners%%[!0-9]*}" = "${owners##*[!0-9]}" ]
 }
 
+# is_handing ROLE FOLDER: whether a run was giving this folder to another user when it ended
+is_handing() { [ -e "run/$1.handing" ] && grep -qxF -- "$2" "run/$1.handing"; }
+
 # is_lock_protected USER: whether only we and the group of that user can open the lock of the host
 is_lock_protected() {
     if [ -n "$1" ] && is_root; then set -- -perm 640 -group "$(group_of "$1")"; else set -- -perm 600; fi

@@ -170,7 +170,7 @@ need_finds() {
 # root may have the files of others, unless es_cluster made it. A link would change its owner alone.
 is_handed_over() {
     [ "$uid" = 0 ] && [ ! -L "$2" ] || return 1
-    [ ! -e "run/$1.handing" ] || return 0
+    ! is_handing "$1" "$2" || return 0
     user_of "conf/$1/current" -
     case $runs_as in -) return 1 ;; '') runs_as=root ;; esac
     [ "$3" = "$(id -u -- "${runs_as%%:*}" 2>/dev/null)" ] && { [ "$3" != 0 ] || has_mark "$2" made "$PWD"; }

@@ -37,19 +37,20 @@ current_user() {
     [ -z "$runs_as" ] || [ "$runs_as" = "$2" ] || has_user "$runs_as" || runs_as=$2
 }
 
-# hand_over ROLE FOLDER…: gives these folders, the current data and the keys to $runs_as. The record `handing` stays until
-# `handed_over`. While it exists, the owner of a folder says nothing about its content.
+# hand_over ROLE FOLDER…: gives these folders, the current data and the keys to $runs_as. Until `handed_over` the record
+# `handing` lists each folder that was begun: its owner says nothing about its content.
 hand_over() {
     is_root || return 0
-    role=$1 interrupted=
+    role=$1
     shift
-    [ ! -e "run/$role.handing" ] || interrupted=yes
     used_by "$role"
-    for path in "$@" $folders; do
+    for path in $folders; do one_of "$path" "$@" || set -- "$@" "$path"; done
+    for path; do
         [ -d "$path" ] || continue
-        [ -n "$interrupted" ] || ! belongs_to "$runs_as" "$path" || continue
+        is_handing "$role" "$path" || ! belongs_to "$runs_as" "$path" || continue
         may_take_long
-        [ -e "run/$role.handing" ] || { : >"run/$role.handing" && settle run; }
+        printf '%s\n' "$path" >>"run/$role.handing"
+        settle "run/$role.handing" run
         give_folder "$runs_as" "$path"
     done
     give_keys "$runs_as" "tls/$role"

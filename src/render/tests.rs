@@ -4,13 +4,15 @@ use super::*;
 use crate::inventory::{Durations, Typical};
 use crate::model::{Batch, OnChange};
 use crate::plan::tests::world::*;
-use crate::plan::{Action, PlanInput, PlanOptions, plan};
+use crate::plan::{Action, PlanInput, PlanOptions, Warning, plan};
 use std::time::Duration;
 
 fn shown(roles: &[RoleSpec], inventory: &crate::inventory::Inventory) -> String {
     let platform = platform_of(roles);
     let options = PlanOptions::default();
-    let (plan, report) = plan(&PlanInput { platform: &platform, inventory, options: &options });
+    let (mut plan, report) = plan(&PlanInput { platform: &platform, inventory, options: &options });
+    // These hosts have no `user`. The scenarios show that warning.
+    plan.warnings.retain(|warning| warning.name.as_str() != Warning::RUNS_AS_ROOT);
     text(&plan, &report, &TextOptions::default())
 }
 

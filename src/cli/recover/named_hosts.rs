@@ -74,7 +74,7 @@ impl Source {
 fn no_description(from: &str, why: &NoDescription) -> CliError {
     let help = match why {
         NoDescription::Absent => {
-            "each `esapply` writes it to all hosts; if the platform's folder has an unusual place, name it: HOST:PREFIX"
+            "name a host without `description=#false`; if the platform's folder has an unusual place, name it: HOST:PREFIX"
         }
         NoDescription::Several(_) => "name one of them: HOST:PREFIX",
         NoDescription::Unusable(_) | NoDescription::Foreign(_) => "try another host of the platform",

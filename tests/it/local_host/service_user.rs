@@ -142,7 +142,7 @@ async fn as_root_a_new_user_gets_everything_at_the_switch_and_an_interrupted_cha
     assert_eq!(owners(), [NOBODY; 4]);
 
     // A run was lost while it changed the owners, and the edit is taken back.
-    fs::write(lab.path("run/one.handing"), "").expect("written");
+    fs::write(lab.path("run/one.handing"), "data/one\n").expect("written");
     for path in [paths[0], paths[2]] {
         chown(lab.path(path), Some(DAEMON), None).expect(path);
     }
@@ -167,6 +167,8 @@ async fn as_root_a_folder_that_root_had_before_is_not_given_away_in_silence() {
     for folder in [&made, &shared] {
         fs::write(Path::new(folder).join("file"), "").expect("written");
     }
+    // An interrupted run allows nothing for a folder that it had not begun.
+    fs::write(lab.path("run/one.handing"), "log/one\n").expect("written");
     let disks = lab.observe(&[&on_disks("nobody")]).await.facts.disks;
     assert_eq!((disks[&made].owner, disks[&shared].owner), (None, Some(0)));
 }

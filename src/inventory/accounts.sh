@@ -1,6 +1,6 @@
 # What root needs beside the users of services. Such a user can replace each name in its data, log and run folders by a
-# link, and add names to a generation with `service-owned` files. So root works in those folders only through `as_user`,
-# and reads a record that a generation may lack only if `is_record` holds.
+# link, and add names to a generation with `service-owned` files. So in those folders root uses `as_user` for every
+# command that could follow a link, and it reads a record that a generation may lack only if `is_record` holds.
 #
 # A USER of these functions is `NAME` or `NAME:GROUP`; an empty one is the login user.
 

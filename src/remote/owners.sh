@@ -58,7 +58,8 @@ hand_over() {
 
 handed_over() { erase "run/$1.handing"; }
 
-# protect_lock USER: any user that can open the lock can hold it. USER runs scheduled jobs, which need it.
+# protect_lock USER: closes the lock to other users, because any user that can open it can hold it. The group of USER, which
+# runs scheduled jobs, keeps access.
 protect_lock() {
     [ -e run/lock ] || (umask 077 && : >>run/lock)
     ! is_lock_protected "$1" || return 0
@@ -75,9 +76,9 @@ put_over() {
     case $(mv --help 2>&1) in *-T*) mv -fT -- "$1" "$2" ;; *) mv -f -- "$1" "$2" ;; esac
 }
 
-# protect_generation FOLDER: takes the record `secrets` from the service's user, to whom earlier releases gave it. Where that
-# user can add names, it also takes the two that are read without `is_record`: supervisord includes every supervisor.conf,
-# and passes over a folder.
+# protect_generation FOLDER: makes root the owner of the two names that are read without `is_record`. Earlier releases gave
+# `secrets` to the service's user. In a writable generation, a missing `secrets` becomes an empty file, and a missing
+# supervisor.conf an empty folder, which supervisord ignores.
 protect_generation() {
     is_root && belongs_to '' "$1" || return 0
     if [ -k "$1" ] && ! is_record "$1" supervisor.conf; then

@@ -1,7 +1,8 @@
 """Rotates, compresses and deletes the logs of the services on this host, and deletes their old temporary files.
 
 Logs that a service rotates by number (server.log.1) stay with the service until they are old. A file that any process has
-open, or that belongs to another user, is left alone.
+open, or that belongs to another user than its folder, is left alone. Root works in each folder as its owner; any other user
+works only in its own folders.
 
 clean.py [--dry-run]; its settings are in settings.json.
 """
@@ -10,13 +11,16 @@ import fcntl
 import gzip
 import json
 import os
+import pwd
 import re
 import shutil
 import signal
 import stat
 import sys
 import time
-from typing import Iterator, List, Optional
+import traceback
+from functools import partial
+from typing import Callable, Iterator, List, Optional
 
 with open("settings.json", encoding="utf-8") as file:
     SETTINGS = json.load(file)
@@ -26,6 +30,8 @@ REOPEN = {role: signal.SIGUSR1 for role in SETTINGS["nginx"]}
 REOPEN.update({role: signal.Signals["SIG" + name] for role, name in SETTINGS["reopen"].items()})
 DRY_RUN = "--dry-run" in sys.argv
 NOW = time.time()
+# Folders in which the work as their owner has failed.
+FAILED: List[str] = []
 
 # Names of logs. A folder of logs may have other files.
 LOG = re.compile(r"(^|[._-])(log|out|err)([._-]|$)|\d{4}-?\d\d-?\d\d")
@@ -135,16 +141,61 @@ def running(role: str) -> Optional[int]:
     return int(known["pid"]) if started == known["start_time"] else None
 
 
+def clean_temporary(role: str) -> None:
+    for temporary in files(f"{PREFIX}/run/{role}/tmp"):
+        if temporary.age > SETTINGS["temporary_after"]:
+            temporary.delete("nothing has used it for a long time")
+
+
+def as_owner(folder: str, work: Callable[[], None]) -> bool:
+    """Does the work as the owner of a folder, which may have put links there. Returns whether this user can be that owner."""
+    owner = os.stat(folder).st_uid
+    if owner == os.geteuid():
+        work()
+        return True
+    if os.geteuid() != 0:
+        return False
+    try:
+        group = pwd.getpwuid(owner).pw_gid
+    except KeyError:
+        return False
+    child = os.fork()
+    if child == 0:
+        try:
+            os.setgroups([])
+            os.setgid(group)
+            os.setuid(owner)
+            work()
+            os._exit(0)
+        except Exception:
+            traceback.print_exc()
+        finally:
+            os._exit(1)
+    if os.waitpid(child, 0)[1] != 0:
+        FAILED.append(folder)
+    return True
+
+
 def main() -> None:
+    cleaned: List[str] = []
+    skipped: List[str] = []
     for role in sorted(os.listdir(f"{PREFIX}/log")):
         # A declared folder of logs is behind a link. The history of es_cluster is not a log of a service.
         folder = os.path.realpath(f"{PREFIX}/log/{role}")
         if role != "history" and os.path.isdir(folder):
-            clean_logs(role, folder)
+            is_cleaned = as_owner(folder, partial(clean_logs, role, folder))
+            if os.path.isdir(f"{PREFIX}/conf/{role}") and role != "scheduler":
+                (cleaned if is_cleaned else skipped).append(role)
     for role in sorted(os.listdir(f"{PREFIX}/run")):
-        for temporary in files(f"{PREFIX}/run/{role}/tmp"):
-            if temporary.age > SETTINGS["temporary_after"]:
-                temporary.delete("nothing has used it for a long time")
+        if os.path.isdir(f"{PREFIX}/run/{role}/tmp"):
+            as_owner(f"{PREFIX}/run/{role}", partial(clean_temporary, role))
+    if skipped:
+        print(f"the logs of {', '.join(skipped)} belong to another user, and are not cleaned")
+        print('help: write run-as "root" into the role scheduler; without a schedule, into the role cleaner')
+    if FAILED:
+        sys.exit(f"not all of {', '.join(FAILED)} could be cleaned")
+    if skipped and not cleaned:
+        sys.exit(1)
 
 
 main()

@@ -36,7 +36,10 @@ pub(super) fn unit(found: &FoundProcess, notes: &mut Vec<String>) -> Option<Stri
 /// The line `run-as`, if the process has another user or group than the services of the platform.
 pub(super) fn run_as(found: &FoundProcess, cluster: &Cluster, notes: &mut Vec<String>) -> Option<String> {
     let user = found.user.as_str();
-    let is_usual = cluster.user.as_deref().map_or(found.user_is_login || user == "root", |usual| usual == user);
+    let is_usual = match &cluster.user {
+        Some(usual) => usual == user && !cluster.has_user_per_service,
+        None => found.user_is_login || user == "root",
+    };
     if user.is_empty() || (is_usual && (found.group.is_none() || user == "root")) {
         return None;
     }

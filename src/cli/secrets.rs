@@ -5,6 +5,7 @@ use super::files::DiskFiles;
 use super::observe;
 use crate::certificates::Container;
 use crate::config::{Files as _, Loaded};
+use crate::desired::Platform;
 use crate::model::{Cluster, Digest, FileFormat, Hidden, Role, Secret, SecretSource, SecretSpec};
 use crate::pki::{self, OwnKey, RecordedSecrets};
 use crate::settings;
@@ -183,6 +184,17 @@ fn unseen_blanks(spec: &SecretSpec, value: &SecretValue) -> Option<String> {
             "secret \"{}\": {path} ends with blanks, which are a part of the value\n  \
              remove them, or add verbatim=#true to its `secret` line to keep them",
             spec.name
+        )
+    })
+}
+
+/// A warning for each short secret from which the passwords of clients are derived.
+pub(super) fn guessable_sources(platform: &Platform) -> impl Iterator<Item = String> {
+    platform.secrets.iter().filter(|(_, secret)| secret.is_guessable_source()).map(|(name, _)| {
+        format!(
+            "secret \"{name}\" has fewer than {} characters, so a client's host could guess it from the password that is \
+             derived from it\n  give it a random value, as from `openssl rand -hex 16`: `esplan manual security`",
+            Secret::SHORTEST_SOURCE
         )
     })
 }

@@ -2,37 +2,41 @@
 
 use super::draft::InstanceDraft;
 use super::launch;
-use crate::expr::{self, Context, SharedValue};
+use crate::expr::{Context, SharedValue};
 use crate::model::{Cluster, HostName, InstanceId, Module, ModuleName, Template};
 use serde_json::{Value as Json, json};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Gives `host.logs` to the instances whose template files read it. Other platforms don't pay for it.
 pub(super) fn add(cluster: &Cluster, drafts: &mut BTreeMap<InstanceId, InstanceDraft<'_>>) {
-    let mut is_reader: BTreeMap<ModuleName, bool> = BTreeMap::new();
-    let mut by_host: BTreeMap<HostName, Vec<Json>> = BTreeMap::new();
-    for InstanceDraft { id, module, .. } in drafts.values() {
-        if !is_reader.contains_key(&module.name.value) {
-            is_reader.insert(module.name.value.clone(), reads_host_logs(module));
-        }
-        if is_reader[&module.name.value] {
-            by_host.insert(id.host.clone(), Vec::new());
-        }
-    }
+    let readers = instances_of(drafts, Module::reads_host_logs);
+    let mut by_host: BTreeMap<HostName, Vec<Json>> = readers.iter().map(|id| (id.host.clone(), Vec::new())).collect();
     for draft in drafts.values() {
         if let Some(rows) = by_host.get_mut(&draft.id.host) {
             rows.extend(row(cluster, draft));
         }
     }
-    for draft in drafts.values_mut().filter(|draft| is_reader[&draft.module.name.value]) {
+    for draft in drafts.values_mut().filter(|draft| readers.contains(&draft.id)) {
         let logs = SharedValue::new(&json!({ "logs": by_host.get(&draft.id.host) }));
         draft.about_host = SharedValue::merged([draft.about_host.clone(), logs]);
     }
 }
 
-fn reads_host_logs(module: &Module) -> bool {
-    let reads = |text: &str| text.contains("host.logs") && expr::attributes(text, "host").contains("logs");
-    module.templates.values().any(|template| reads(&template.0.value))
+/// The hosts on which an instance ships the logs of the others.
+pub(super) fn hosts_with_reader(drafts: &BTreeMap<InstanceId, InstanceDraft<'_>>) -> BTreeSet<HostName> {
+    instances_of(drafts, Module::ships_host_logs).into_iter().map(|id| id.host).collect()
+}
+
+/// The instances of the modules that pass a test. Each module is tested once.
+fn instances_of(drafts: &BTreeMap<InstanceId, InstanceDraft<'_>>, test: fn(&Module) -> bool) -> BTreeSet<InstanceId> {
+    let mut by_module: BTreeMap<&ModuleName, bool> = BTreeMap::new();
+    let mut instances = BTreeSet::new();
+    for InstanceDraft { id, module, .. } in drafts.values() {
+        if *by_module.entry(&module.name.value).or_insert_with(|| test(module)) {
+            instances.insert(id.clone());
+        }
+    }
+    instances
 }
 
 /// `None` for an instance without a process. A path that depends on other instances is left out: they are not known yet.

@@ -5,7 +5,7 @@ use super::declaration::Declaration;
 use super::draft::{self, InstanceDraft};
 use super::software::ModuleSoftware;
 use super::supervisor::{self, SupervisordPaths, Supervisors};
-use super::{DesiredHost, Software, Supervisor, systemd};
+use super::{DesiredHost, Software, Supervisor, host_logs, systemd};
 use crate::diag::Diagnostics;
 use crate::model::{HostName, InstanceId, RunAs};
 use std::collections::{BTreeMap, BTreeSet};
@@ -59,6 +59,7 @@ pub(super) fn all(
     }
     let mut supervisors = Supervisors::new(declaration);
     let boot = cluster.boot.then(|| BootOrder::of(drafts));
+    let with_reader = host_logs::hosts_with_reader(drafts);
     let mut hosts = BTreeMap::new();
     for (name, mut software) in software {
         let Some(host) = cluster.hosts.get(name) else { continue };
@@ -72,6 +73,7 @@ pub(super) fn all(
             ssh: host.ssh.clone().or(&cluster.ssh),
             prefix: draft::prefix(cluster, host),
             user: cluster.user.clone(),
+            log_group: cluster.user.clone().filter(|_| cluster.has_user_per_service && with_reader.contains(name)),
             processor: host.processor,
             zone: host.zone.clone(),
             software,

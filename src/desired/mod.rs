@@ -192,6 +192,8 @@ pub struct DesiredHost {
     pub prefix: String,
     /// The user that services run as, if we are root on the host.
     pub user: Option<String>,
+    /// The group of all its log folders, by which a shipper reads those of other users.
+    pub log_group: Option<String>,
     /// The declared processor, which its software is for.
     pub processor: Processor,
     /// The zone that it is in.

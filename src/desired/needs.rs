@@ -117,6 +117,7 @@ impl NeedsCollector<'_> {
         else {
             return Vec::new();
         };
+        self.secrets.entry(source.0.clone()).and_modify(Secret::use_as_source);
         let previous = current.previous().map(|value| Secret::new(self.cluster, &source.0, value.expose()));
         let previous = previous.filter(|previous| previous.mark() != current.mark());
         let role = &client.id.role;

@@ -5,13 +5,15 @@
 //! run knows how far the change has come.
 
 use super::declaration::{Declaration, DeclaredModules};
-use super::{About, EarlierTrusts, Inputs, Instance, context, files, generations, platform, replaced_params};
+use super::{
+    About, DesiredFile, EarlierTrusts, Inputs, Instance, context, files, generations, platform, replaced_params,
+};
 use crate::config::{duration, size};
 use crate::diag::{Diagnostics, Span, Spanned};
 use crate::expr::Context;
 use crate::lock::Lock;
 use crate::model::{
-    Cluster, InstanceId, LiveSetting, Module, Name, OnChange, ParamType, Phase, Phases, SafetyRule, Secret,
+    Cluster, Digest, InstanceId, LiveSetting, Module, Name, OnChange, ParamType, Phase, Phases, SafetyRule, Secret,
     ServiceName, Template, Value, Version,
 };
 use indexmap::IndexMap;
@@ -105,13 +107,21 @@ impl Instance {
         self.context.with(&json!({ "from": earlier.version, "to": self.version.as_str(), "ran_with": earlier.names }))
     }
 
+    /// The context of its `outage` rules. `written` has the digests of the files that the earlier generation was written with:
+    /// an edit on the host, or a new file, is no change.
+    pub fn in_outage_rules(&self, earlier: &RanWith, written: &BTreeMap<String, Digest>) -> Context {
+        let is_changed = |file: &&DesiredFile| written.get(file.path()).is_some_and(|digest| *digest != file.sha256);
+        let changed_files: Vec<&str> = self.files.iter().filter(is_changed).map(DesiredFile::path).collect();
+        self.in_change_from(earlier).with(&json!({ "changed_files": changed_files }))
+    }
+
     /// The instance with the additional file of a phase.
     #[must_use]
     pub fn in_phase(mut self, phase: &Name, from: &Version) -> Self {
         let text = format!("A change from {from} has come to its phase \"{phase}\" here.\n");
         let mark = files::fixed(&file_of(phase, from), text, 0o644);
         let mut all = self.files.to_vec();
-        all.push(super::DesiredFile { on_change: OnChange::Nothing, ..mark });
+        all.push(DesiredFile { on_change: OnChange::Nothing, ..mark });
         all.sort_by(|a, b| a.place.cmp(&b.place));
         self.files = all.into();
         // The restart generation stays the same: no process reads this file.

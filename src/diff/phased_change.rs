@@ -87,7 +87,8 @@ impl<'a> ObservedMembers<'a, '_> {
             if seen.version_of(&instance.module).is_some_and(|running| running != instance.version) {
                 return None;
             }
-            let Some(context) = ran_with(seen).map(|earlier| instance.in_change_from(&earlier)) else { continue };
+            let Some(earlier) = ran_with(seen) else { continue };
+            let context = instance.in_outage_rules(&earlier, &seen.applied);
             // An expression that fails counts as true: the plan is then refused, with the error.
             let holds = |expr: &Expr| context.eval_bool(&expr.0).unwrap_or(true);
             if instance.module.upgrade.outages.iter().any(|rule| holds(&rule.condition)) {

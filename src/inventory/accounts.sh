@@ -71,6 +71,14 @@ is_record() {
 # is_handing ROLE FOLDER: whether a run was giving this folder to another user when it ended
 is_handing() { [ -e "run/$1.handing" ] && grep -qxF -- "$2" "run/$1.handing"; }
 
+# needs_group GROUP FOLDER: whether a log folder lacks a group, or does not pass it on to new files. A folder outside the
+# prefix that root had before, such as /var/log, stays as it is.
+needs_group() {
+    is_root && [ -d "$2" ] || return 1
+    case $2 in /*) [ ! -O "$2" ] || [ -e "$2/.es_cluster-made" ] || return 1 ;; esac
+    [ -z "$(find "$2/." -prune -group "$1" -perm -2000 2>/dev/null)" ]
+}
+
 # is_lock_protected USER: whether only we and the group of that user can open the lock of the host
 is_lock_protected() {
     if [ -n "$1" ] && is_root; then set -- -perm 640 -group "$(group_of "$1")"; else set -- -perm 600; fi

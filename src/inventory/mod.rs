@@ -176,7 +176,7 @@ pub struct HostObservation {
     pub description: Option<DescriptionRecord>,
     /// Leftovers of interrupted runs: paths below the prefix of half-unpacked software and temporary files.
     pub debris: Vec<String>,
-    /// Paths below the prefix whose owner or mode lets another user hold the lock, or forge a record.
+    /// Paths whose owner or mode lets another user hold the lock or forge a record, or keeps a shipper from reading logs.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unprotected: Vec<String>,
 }

@@ -518,7 +518,7 @@ unprotected() {
     for role; do
         folder=conf/$role/current
         [ -O "$folder" ] || continue
-        for name in secrets supervisor.conf; do
+        for name in secrets supervisor.conf .placed es_cluster.folders; do
             if [ -e "$folder/$name" ]; then
                 [ "$name" != secrets ] && [ ! -k "$folder" ] || present="$present $folder/$name"
             elif [ -k "$folder" ]; then
@@ -527,6 +527,15 @@ unprotected() {
         done
     done
     [ -z "$present" ] || for path in $(find $present -prune ! -user 0 2>/dev/null); do say "$path"; done
+}
+
+# unshared GROUP FOLDER…: adds the folders that `share_logs` would change to those of `unprotected`
+unshared() {
+    group=$1
+    shift
+    for folder; do
+        ! needs_group "$group" "$folder" || say "$folder"
+    done
 }
 
 # debris FILE…: prints our temporary files: in our own folders, and these files beside placed ones

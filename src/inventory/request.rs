@@ -93,6 +93,10 @@ pub fn request(host: &DesiredHost, instances: &[Arc<Instance>], verify: bool) ->
     let (scheduler, account) = scheduler.unwrap_or_default();
     let roles = instances.iter().map(|instance| instance.id.role.as_str());
     call(&["unprotected", scheduler, &account].into_iter().chain(roles).collect::<Vec<_>>())?;
+    if let Some(group) = &host.log_group {
+        let logs: Vec<String> = instances.iter().map(|instance| below(host, &instance.log_dir)).collect();
+        call(&["unshared", group].into_iter().chain(logs.iter().map(String::as_str)).collect::<Vec<_>>())?;
+    }
     call(&["debris"].into_iter().chain(places.aside.iter().map(String::as_str)).collect::<Vec<_>>())?;
     Ok(complete(host, instances, &script, &[facts::calls(host, instances), strangers::calls(host, instances)].concat()))
 }

@@ -15,6 +15,7 @@ fn host() -> DesiredHost {
         ssh: crate::model::SshOptions::default(),
         prefix: "/p".to_owned(),
         user: None,
+        log_group: None,
         processor: crate::model::Processor::default(),
         zone: None,
         software: BTreeMap::new(),

@@ -35,19 +35,24 @@ pub struct Secret {
     value: Option<Hidden>,
     previous: Option<Hidden>,
     mark: Digest,
+    /// Whether clients get passwords that are derived from it.
+    is_source: bool,
 }
 
 impl Secret {
+    /// The characters that a source of derived passwords should have.
+    pub const SHORTEST_SOURCE: usize = 16;
+
     /// A secret with a known value. Its mark depends on `cluster` and `name`, so that equal values have different
     /// marks.
     pub fn new(cluster: &str, name: &str, value: &str) -> Self {
         let salt = Digest::of_parts([b"secret", cluster.as_bytes(), name.as_bytes()]);
-        Self { mark: slow(&salt, value.as_bytes()), value: Some(Hidden::new(value)), previous: None }
+        Self { mark: slow(&salt, value.as_bytes()), value: Some(Hidden::new(value)), previous: None, is_source: false }
     }
 
     /// A secret with an unknown value.
     pub const fn sealed(mark: Digest) -> Self {
-        Self { value: None, previous: None, mark }
+        Self { value: None, previous: None, mark, is_source: false }
     }
 
     /// The value, if it is known.
@@ -73,7 +78,18 @@ impl Secret {
     pub fn derived(&self, purpose: &str) -> Self {
         let of = |kind: &str| Digest::of_parts([kind.as_bytes(), &self.mark.bytes()[..], purpose.as_bytes()]);
         let derive = |value: &Hidden| Hidden::new(&slow(&of("derived value"), value.expose().as_bytes()).to_string());
-        Self { value: self.value.as_ref().map(derive), previous: None, mark: of("derived mark") }
+        Self { value: self.value.as_ref().map(derive), previous: None, mark: of("derived mark"), is_source: false }
+    }
+
+    /// Notes that clients get passwords that are derived from it.
+    pub const fn use_as_source(&mut self) {
+        self.is_source = true;
+    }
+
+    /// Whether a client's host could find its value, by trying short ones until one gives the client's password.
+    pub fn is_guessable_source(&self) -> bool {
+        self.is_source
+            && self.value.as_ref().is_some_and(|value| value.expose().chars().count() < Self::SHORTEST_SOURCE)
     }
 
     /// A digest that replaces the value in plans and other digests. It is public: another value has another mark, and

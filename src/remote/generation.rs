@@ -57,6 +57,9 @@ impl<T: Transport> RemoteHost<T> {
             // An earlier generation may have another user than the declared one.
             calls.add("user_of", [format!("conf/{role}/{generation}").as_str(), account.as_str()]);
             calls.add("hand_over", [role].into_iter().chain(folders.iter().map(String::as_str)));
+            if let Some(group) = &host.log_group {
+                calls.add("share_logs", [group.as_str(), &below(host, &instance.log_dir)]);
+            }
             calls.add("move_data", [role, generation.as_str()]);
             calls.add("carry", [role, generation.as_str()].into_iter().chain(owned.iter().copied()));
             calls.add("place", [role, generation.as_str()]);

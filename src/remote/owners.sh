@@ -11,7 +11,10 @@ belongs_to() {
 # give_folder USER PATH: gives a folder with its content to a user. Root gets only the folder: it can use any content, and
 # `is_record` would believe a file of a service's user that has become root's.
 give_folder() {
-    if [ -z "$1" ]; then chown -h -- 0 "$2"; else chown -hR -- "${1%%:*}:$(group_of "$1")" "$2"; fi
+    case ${1%%:*} in
+        '' | root) chown -h -- 0 "$2" ;;
+        *) chown -hR -- "${1%%:*}:$(group_of "$1")" "$2" ;;
+    esac
 }
 
 # ensure_owner USER PATH: gives a folder to a user, unless it has that owner
@@ -58,6 +61,20 @@ hand_over() {
 
 handed_over() { erase "run/$1.handing"; }
 
+# share_logs GROUP FOLDER: gives a log folder of $runs_as, with its files and all later ones, to a group. The user has that
+# group only for this. Files of other users keep theirs; the shipper reports those that it can't read.
+# shellcheck disable=SC2016 # the inner shell expands them
+share_logs() {
+    needs_group "$1" "$2" || return 0
+    sharer=${runs_as:-root}
+    # The second chgrp is for files that the service has made meanwhile.
+    as_user "${sharer%%:*}:$1" sh -c '
+        chgrp -hR -- "$0" "$1/."
+        find "$1/." -type d -exec chmod g+s {} +
+        chgrp -hR -- "$0" "$1/."' "$1" "$2" 2>/dev/null || :
+    ! needs_group "$1" "$2" || die "$2 can't be given to the group $1; help: run chgrp -R $1 and chmod g+s on it to see why"
+}
+
 # protect_lock USER: closes the lock to other users, because any user that can open it can hold it. The group of USER, which
 # runs scheduled jobs, keeps access.
 protect_lock() {
@@ -76,15 +93,24 @@ put_over() {
     case $(mv --help 2>&1) in *-T*) mv -fT -- "$1" "$2" ;; *) mv -f -- "$1" "$2" ;; esac
 }
 
-# protect_generation FOLDER: makes root the owner of the two names that are read without `is_record`. Earlier releases gave
-# `secrets` to the service's user. In a writable generation, a missing `secrets` becomes an empty file, and a missing
-# supervisor.conf an empty folder, which supervisord ignores.
+# reserve_names FOLDER: gives a writable generation an empty record for each one that it lacks. The service's user could
+# otherwise rename a file of root to that name. supervisord ignores a folder in place of supervisor.conf.
+reserve_names() {
+    for reserved in supervisor.conf .placed; do
+        ! is_record "$1" "$reserved" || continue
+        rm -rf -- "${1:?}/$reserved"
+        mkdir -- "$1/$reserved"
+    done
+    ! is_record "$1" es_cluster.folders || return 0
+    : >"$1/../.tmp-folders"
+    put_over "$1/../.tmp-folders" "$1/es_cluster.folders"
+}
+
+# protect_generation FOLDER: makes root the owner of the records. Earlier releases gave `secrets` to the service's user. In a
+# writable generation, a missing `secrets` becomes an empty file.
 protect_generation() {
     is_root && belongs_to '' "$1" || return 0
-    if [ -k "$1" ] && ! is_record "$1" supervisor.conf; then
-        rm -rf -- "$1/supervisor.conf"
-        mkdir -- "$1/supervisor.conf"
-    fi
+    [ ! -k "$1" ] || reserve_names "$1"
     [ -k "$1" ] || [ -e "$1/secrets" ] || return 0
     ! belongs_to '' "$1/secrets" 2>/dev/null || return 0
     # A copy, because the user may have the file open.

@@ -35,7 +35,8 @@ impl<T: Transport> RemoteHost<T> {
         }
         let mut calls = Calls::default();
         let of_roles = instances.iter().filter_map(|instance| instance.run_as.as_ref()).map(ToString::to_string);
-        for account in host.user.iter().cloned().chain(of_roles) {
+        let with_log_group = host.user.iter().zip(&host.log_group).map(|(user, group)| format!("{user}:{group}"));
+        for account in host.user.iter().cloned().chain(with_log_group).chain(of_roles) {
             calls.add("add_user", [account.as_str()]);
         }
         for instance in instances {
@@ -60,6 +61,9 @@ impl<T: Transport> RemoteHost<T> {
             calls.add("current_user", [role, &host.account(instance.run_as.as_ref())]);
             calls.add("hand_over", [role].into_iter().chain(folders_of(host, instance).iter().map(String::as_str)));
             calls.add("handed_over", [role]).add("protect_generations", [role]);
+            if let Some(group) = &host.log_group {
+                calls.add("share_logs", [group.as_str(), &below(host, &instance.log_dir)]);
+            }
             for path in temporary_names(host, instance).iter().filter(|path| debris.contains(path)) {
                 calls.add("as_user \"$runs_as\" rm -rf --", [path.as_str()]);
             }

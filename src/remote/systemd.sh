@@ -31,9 +31,12 @@ remove_unit() {
     systemctl daemon-reload
 }
 
+# has_unit GENERATION-FOLDER: whether it was written with a unit. Only root can change the manifest.
+has_unit() { grep -qs '  systemd\.service$' "$1/manifest" && is_record "$1" systemd.service; }
+
 # take_unit ROLE GENERATION NAME: copies the unit of the generation; removes the unit if the generation has none
 take_unit() {
-    if is_record "conf/$1/$2" systemd.service; then
+    if has_unit "conf/$1/$2"; then
         ! cmp -s -- "conf/$1/$2/systemd.service" "$units/$3" || return 0
         may_write_units
         sent=$(($(wc -c <"conf/$1/$2/systemd.service")))
@@ -60,7 +63,7 @@ drop_boot() {
 }
 
 # entry ROLE: prints the supervisor that starts the role's current generation
-entry() { if is_record "conf/$1/current" systemd.service; then echo systemd; else echo supervisord; fi; }
+entry() { if has_unit "conf/$1/current"; then echo systemd; else echo supervisord; fi; }
 
 # show NAME: prints the state of a unit
 show() {

@@ -26,7 +26,9 @@ make_user() {
         if has_group "$group"; then group=--gid=$group; else group=--user-group; fi
         useradd --system "$group" --no-create-home --home-dir / --shell /usr/sbin/nologin -- "$name"
     else
-        adduser -S -D -H -h / -s /sbin/nologin "$name"
+        # Without -G all users would share the group `nogroup`.
+        has_group "$group" || addgroup -S "$group"
+        adduser -S -D -H -h / -s /sbin/nologin -G "$group" "$name"
     fi
 }
 

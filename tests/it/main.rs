@@ -63,6 +63,7 @@ mod leaving;
 mod local_host;
 mod locked;
 mod logs_and_tools;
+mod lying_host;
 mod maintenance;
 mod membership;
 mod metrics;

@@ -9,6 +9,7 @@ use es_cluster::config::{KnownModules, ModuleFolder, ModuleOrigin, ModuleSearchP
 use es_cluster::desired::{Instance, Platform, expand};
 use es_cluster::host::Masker;
 use es_cluster::model::{Digest, ProbeKind, Secret};
+use es_cluster::plan::{PlanInput, PlanOptions, plan};
 use serde_json::{Value, json};
 
 const HEAD: &str = r#"
@@ -69,6 +70,29 @@ fn on_host(platform: &Platform, host: &str) -> String {
 fn password_of<'a>(platform: &'a Platform, account: &Value) -> &'a str {
     let name = account["password"].as_str().and_then(|shown| shown.strip_prefix("<secret ")?.strip_suffix('>'));
     platform.secrets[name.expect("a secret")].value().expect("a value").expose()
+}
+
+#[test]
+fn a_new_value_of_the_password_of_the_brokers_asks_for_an_outage() {
+    let running = es_cluster::cases::converged(&secured(secret("broker", "the first value")));
+    let refusals = |value: &str| -> Vec<String> {
+        let (platform, options) = (secured(secret("broker", value)), PlanOptions::default());
+        let (plan, _) = plan(&PlanInput { platform: &platform, inventory: &running, options: &options });
+        plan.refusals.iter().map(|refusal| refusal.name.to_string()).collect()
+    };
+    assert!(refusals("the second value").contains(&"kafka.outage".to_owned()));
+    assert!(!refusals("the first value").contains(&"kafka.outage".to_owned()));
+}
+
+#[test]
+fn only_a_short_secret_that_passwords_are_derived_from_can_be_guessed() {
+    let guessable = |value: &str| -> Vec<String> {
+        let platform = secured(secret("broker", value));
+        platform.secrets.into_iter().filter(|(_, secret)| secret.is_guessable_source()).map(|(name, _)| name).collect()
+    };
+    assert_eq!(guessable("fifteen-letters"), ["broker"]);
+    assert_eq!(guessable("sixteen-letters!"), [""; 0]);
+    assert!(!secret("unused", "short").1.is_guessable_source());
 }
 
 #[test]

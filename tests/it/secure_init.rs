@@ -181,6 +181,10 @@ fn the_flow_of_logs_gets_a_search_service_with_pipelines_and_says_how_to_get_the
     let printed = place.succeeds(&init);
     assert!(printed.contains("lacks modules/ingest-common; trying opensearch 2.19.4"), "{printed}");
     let text = place.read("cluster.kdl");
+    assert!(text.contains("user \"es_cluster\" per-service=#true"), "{text}");
+    fs::write(place.0.path().join("secrets/kafka-broker"), "short").expect("written");
+    let did = place.esplan(&[]);
+    assert_eq!((did.stdout + &did.stderr).matches("has fewer than 16 characters").count(), 1);
     assert!(["kafka", "opensearch", "indexer", "shipper"].iter().all(|role| text.contains(&format!("{role} on="))));
     place.succeeds(&["fmt", "--check"]);
 }

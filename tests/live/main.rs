@@ -70,6 +70,7 @@ mod one_edit;
 mod opensearch;
 mod overrides;
 mod own_certificates;
+mod own_users;
 mod packages;
 mod page;
 mod pauses;

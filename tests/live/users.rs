@@ -88,13 +88,14 @@ fn extend_module(lab: &Lab) {
     fs::write(path, module).expect("written");
 }
 
-/// Every name that root reads in a generation, and that this one lacks.
+/// Every name that root reads in a generation, and that this one has no use for. Root keeps some of them for itself.
 const RECORDS: &str = r#"
 cd conf/redis/current
-mkdir .placed
-echo planted >.placed/0
-printf '0\t644\t0\t%s\n' "$outside/planted" >.placed/index
-echo "data $outside" >es_cluster.folders
+echo "data $outside" >planted
+for name in .placed .placed/index es_cluster.folders; do
+    if mv -T planted "$name" 2>/dev/null; then exit 1; fi
+done
+rm planted
 echo '[Service]' >systemd.service
 touch phase-planted
 for name in own.store .tmp-carried; do ln -sfn "$outside/file" "$name"; done

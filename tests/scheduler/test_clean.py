@@ -2,6 +2,8 @@
 
 import json
 import os
+import pwd
+import shutil
 import signal
 import subprocess
 import sys
@@ -79,6 +81,31 @@ class Clean(unittest.TestCase):
         (self.prefix / "log/store/link.log.2026-01-01").symlink_to(outside)
         self.assertEqual(self.run_job(), [])
         self.assertTrue(outside.exists())
+
+    @unittest.skipUnless(os.geteuid() == 0, "only root can act as another user")
+    def test_root_cleans_as_the_owner_of_each_folder_and_other_users_say_that_they_cannot(self) -> None:
+        nobody = pwd.getpwnam("nobody")
+        self.prefix.chmod(0o755)
+        (self.prefix / "conf/store").mkdir(parents=True)
+        theirs = [self.put("log/store/store.log.2026-01-02", 3), self.put("run/store/tmp/left", 8)]
+        for path in [*theirs, *(self.prefix / name for name in ["log/store", "run/store", "run/store/tmp"])]:
+            os.chown(path, nobody.pw_uid, nobody.pw_gid)
+        private = self.put("private", 0)
+        planted = self.prefix / "log/store/store.log.2026-01-02.gz.new"
+        planted.symlink_to(private)
+        with self.assertRaises(subprocess.CalledProcessError):
+            self.run_job()
+        self.assertEqual(private.read_text(), "x" * 10)
+
+        planted.unlink()
+        script = shutil.copy(CLEAN, self.prefix)
+        refused = subprocess.run(["/usr/bin/python3", script], cwd=self.prefix, user="daemon", capture_output=True, text=True)
+        self.assertEqual(refused.returncode, 1)
+        self.assertIn("the logs of store belong to another user", refused.stdout)
+
+        self.run_job()
+        self.assertEqual((self.names("log/store"), self.names("run/store/tmp")), (["store.log.2026-01-02.gz"], []))
+        self.assertEqual((self.prefix / "log/store/store.log.2026-01-02.gz").stat().st_uid, nobody.pw_uid)
 
     def test_the_oldest_logs_go_first_when_there_are_too_many(self) -> None:
         for day in range(1, 6):

@@ -67,14 +67,17 @@ impl FirstPlatform {
             None => (
                 "Three hosts on this machine, to try it out. `esapply` starts the platform; \
                  `esapply destroy --purge-data` removes it.",
-                "runs the services if esapply runs as root",
+                "if esapply runs as root, each service gets a user with this prefix",
             ),
             Some(_) => (
                 "`ssh` must reach each host. If you don't log in as root, add `ssh sudo=#true` to `cluster`.",
-                "runs the services",
+                "each service gets a user with this prefix",
             ),
         };
-        format!("// {about}\ncluster \"{}\" {{\n    user \"es_cluster\" // {user}\n}}\n", self.cluster)
+        format!(
+            "// {about}\ncluster \"{}\" {{\n    user \"es_cluster\" per-service=#true // {user}\n}}\n",
+            self.cluster
+        )
     }
 
     fn versions(&self) -> String {

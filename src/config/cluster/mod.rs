@@ -42,6 +42,7 @@ mod ssh;
 mod supervisor;
 mod tls;
 mod tls_checks;
+mod users;
 mod versions;
 mod zones;
 

@@ -9,8 +9,8 @@ use super::secrets::SecretSpec;
 use super::ssh::{SshOptions, login_name};
 use super::supervisor::SupervisorKind;
 use super::versions::VersionSpec;
-use crate::config::read::{Child, Node, Times, arg, child, later, name, node, of, one_of, path, prop, text};
-use crate::diag::Spanned;
+use crate::config::read::{Child, Node, Times, arg, child, flag, later, name, node, of, one_of, path, prop, text};
+use crate::diag::{Code, Diag, Spanned};
 use crate::primitives::{HostName, ModuleName, Name, Processor, RoleId};
 use indexmap::IndexMap;
 use std::collections::BTreeSet;
@@ -29,6 +29,8 @@ node! {
         "user" {
             /// Without the node: the user that logs in.
             user: Option<String> = arg("LOGIN", login_name()).needed().or_none(),
+            /// Each service without `run-as` runs as `LOGIN-SERVICE`. Shippers read their logs by the group `LOGIN`.
+            has_user_per_service: bool = flag("per-service").and_then(|is_on, user, ()| unless_root(is_on, user)),
         }
         /// The processor of the hosts that name none.
         "processor" {
@@ -81,6 +83,17 @@ pub(super) fn cluster_section() -> Child<Cluster, ()> {
         (!has_default || !may_name_one).then_some(cluster)
     });
     child("cluster", content).times(Times::Needed).about("The platform, and how to connect to its hosts.")
+}
+
+/// Refuses `per-service` for root: shippers would get the group `root`.
+fn unless_root(per_service: bool, user: &Node<'_>) -> Option<bool> {
+    if per_service && user.first_text() == Some("root") {
+        let diag = Diag::at(Code::BadName, user.span(), "`per-service` needs another user than root");
+        return user
+            .cx
+            .fail(diag.label("services would get its group").help("write user \"es_cluster\" per-service=#true"));
+    }
+    Some(per_service)
 }
 
 /// With systemd, es_cluster writes units anyway. So `boot` is on by default.

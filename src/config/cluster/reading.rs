@@ -14,7 +14,7 @@ use super::rollout::rollout_section;
 use super::secrets::secrets_section;
 use super::versions::{self, versions_section};
 use super::{
-    allow, attached, brings, checks, compat, default_versions, given, merge, metrics, scheduler, shared_nodes,
+    allow, attached, brings, checks, compat, default_versions, given, merge, metrics, scheduler, shared_nodes, users,
 };
 use crate::config::Files;
 use crate::config::module::Module;
@@ -139,6 +139,9 @@ pub(crate) fn read_cluster(
     scheduler::add_scheduler(&mut roles, &mut library, cx, sources);
     brings::add_brought_roles(&mut roles, &mut library, cx, sources);
     metrics::add_exporters(&mut roles, &mut library, cx, sources);
+    if let Some(Cluster { user: Some(user), has_user_per_service: true, .. }) = &head {
+        users::give_own_users(user, &mut roles, &library);
+    }
     library.cycles(cx);
     let attached = attached::read(&mut roles, &library, &tree, files, cx);
     let mut certificates = CertificateFiles::new(&tree, files, cx);

@@ -174,7 +174,7 @@ impl RoleDraft<'_> {
     fn check_user_of_schedules(&self) {
         let has_own_user = self.role.run_as.is_some() || !self.role.run_as_on.is_empty();
         if let Some(schedule) = self.role.schedules.first().filter(|_| has_own_user) {
-            let message = "a role with `run-as` can't have a `schedule`: scheduled jobs run as `user` of `cluster`";
+            let message = "a role with `run-as` can't have a `schedule`: scheduled jobs run as the scheduler's user";
             let diag = Diag::at(Code::Duplicate, schedule.job.span, message).label("would run as another user");
             self.node.cx.report(diag.help("remove `run-as`, or start the job with `esapply run`"));
         }

@@ -112,6 +112,11 @@ node! {
             /// The platform's files of secrets are read as an editor shows them, unless a secret says `verbatim`.
             decodes_secrets: bool = flag("decode"),
         }
+        /// For a shipper that does not use `host.logs`.
+        "ships-logs" {
+            /// It reads the log folders of the host's other roles, so `per-service` of `user` gives it their group.
+            declares_host_logs: bool = flag("of-host"),
+        }
         /// The instance's id.
         "ordinal" {
             /// A whole number. Without the node: `host.number`.
@@ -282,6 +287,17 @@ impl Module {
     /// Whether an instance that listens on `ports` has the port for clients, if the module has one.
     pub fn serves_clients(&self, ports: &BTreeMap<Name, u16>) -> bool {
         !self.client_port().is_some_and(|port| self.leaves_out_port(port.as_str(), ports))
+    }
+
+    /// Whether it ships the logs of the host's other roles.
+    pub fn ships_host_logs(&self) -> bool {
+        self.declares_host_logs || self.reads_host_logs()
+    }
+
+    /// Whether one of its template files reads `host.logs`.
+    pub fn reads_host_logs(&self) -> bool {
+        let reads = |text: &str| text.contains("host.logs") && crate::expr::attributes(text, "host").contains("logs");
+        self.templates.values().any(|template| reads(&template.0.value))
     }
 
     /// The folder in a generation for the scheduled jobs of the host; `None` if the module does not run them.

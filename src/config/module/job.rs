@@ -40,7 +40,7 @@ node! {
         repeat: Option<JobRepeat> = child("repeat", JobRepeat::parts()).optional(),
         /// The command that shows the effect and changes nothing.
         dry_run: Vec<Template> = child("dry-run", command()).or_empty(),
-        /// When it starts by itself, unless the role has a `schedule` for it. It runs as `user` of `cluster`.
+        /// When it starts by itself, unless the role has a `schedule` for it. It runs as the scheduler's user.
         schedule: Option<DefaultSchedule> = child("schedule", DefaultSchedule::parts()).optional(),
         /// Variables of its environment; an empty one is left out.
         env: IndexMap<String, Template> = environment(),

@@ -53,8 +53,11 @@ pub(super) const COMPAT: &[&str] = &["version", "other"];
 /// In `phases` and `no-return`.
 pub(super) const CHANGE: &[&str] = &["from", "to"];
 
-/// In `if` and `replace` of `phases`, and in `outage`.
+/// In `if` and `replace` of `phases`.
 pub(super) const RUNNING: &[&str] = &["from", "to", "ran_with"];
+
+/// In `outage`.
+pub(super) const OUTAGE: &[&str] = &["from", "to", "ran_with", "changed_files"];
 
 /// In the property `files` of `no-return`.
 pub(super) const FILES: &[&str] = &["was", "earlier"];

@@ -71,12 +71,12 @@ node! {
     pub struct OutageRule in Scope {
         /// Its name.
         name: Name = arg("NAME", name()).called("the rule's name").needed(),
-        /// The condition, over `from`, `to`, `ran_with` and the context of an instance that serves.
-        condition: Expr = prop("if", expr(names::RUNNING)).needed(),
+        /// The condition, over `from`, `to`, `ran_with`, `changed_files` and the context of an instance that serves.
+        condition: Expr = prop("if", expr(names::OUTAGE)).needed(),
         /// Why.
-        says: Template = prop("says", template(names::RUNNING)).needed(),
+        says: Template = prop("says", template(names::OUTAGE)).needed(),
         /// A way without an outage.
-        help: Option<Template> = prop("help", template(names::RUNNING)).optional("there is none"),
+        help: Option<Template> = prop("help", template(names::OUTAGE)).optional("there is none"),
     }
 }
 

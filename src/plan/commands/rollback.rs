@@ -151,7 +151,8 @@ fn previous_generation<'a>(
     let versions = before.zip(observed.version_of(module)).filter(|(before, now)| before != now);
     // A change that has needed an outage needs one on its way back.
     let earlier = previous.about.as_deref().filter(|_| observed.current == Some(instance.content_generation));
-    let earlier = earlier.and_then(About::parse).map(|about| instance.in_change_from(&about.into()));
+    // The files of the previous generation are not observed.
+    let earlier = earlier.and_then(About::parse).map(|about| instance.in_outage_rules(&about.into(), &BTreeMap::new()));
     let is_outage = |context: Context| {
         module.upgrade.outages.iter().any(|rule| context.eval_bool(&rule.condition.0).unwrap_or(true))
     };

@@ -37,6 +37,8 @@ impl Warning {
     pub const PREVIEW: &str = "preview";
     /// A service runs as root because no user is declared.
     pub const RUNS_AS_ROOT: &str = "runs-as-root";
+    /// A shipper runs as the user of a service that has keys or passwords.
+    pub const SHARED_USER: &str = "shared-user";
 }
 
 /// One thing that the plan does not do, or does later.

@@ -1,12 +1,12 @@
 //! The rules about hosts: ports, memory, supervisors and privileges.
 
 use super::Safety;
-use crate::desired::{DesiredHost, Instance, Supervisor, Supervisord};
+use crate::desired::{DesiredHost, Supervisor, Supervisord};
 use crate::inventory::{HostObservation, SupervisorObservation};
-use crate::model::{Digest, HostName, RequirementKind, RoleId, TransportKind};
-use crate::plan::{PlanInput, Refusal, Warning};
+use crate::model::{Digest, HostName, RoleId, TransportKind};
+use crate::plan::{PlanInput, Refusal};
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 pub(in crate::plan) fn judge(input: &PlanInput<'_>, safety: &mut Safety) {
     ports(input, safety);
@@ -14,7 +14,7 @@ pub(in crate::plan) fn judge(input: &PlanInput<'_>, safety: &mut Safety) {
     supervisors(input, safety);
     privileges(input, safety);
     capabilities(input, safety);
-    warn_of_root(input, safety);
+    super::users::warn(input, safety);
 }
 
 /// Refuses two instances with one port on a host, unless that is reported with its place in the file already.
@@ -179,27 +179,4 @@ fn capabilities(input: &PlanInput<'_>, safety: &mut Safety) {
                     `cluster`, with these capabilities alone; or place the role on another host";
         safety.refuse(Refusal::PRIVILEGE, message, help);
     }
-}
-
-/// Warns of services that run as root only because no user is declared.
-fn warn_of_root(input: &PlanInput<'_>, safety: &mut Safety) {
-    let runs_as_root = |instance: &&Instance| {
-        let (declared, observed) = (input.platform.hosts.get(&instance.id.host), input.host(&instance.id.host));
-        let needs_root = instance.requirements.iter().any(|need| need.kind == RequirementKind::RawSockets);
-        declared.is_some_and(|host| host.account(instance.run_as.as_ref()).is_empty())
-            && observed.is_some_and(|observed| observed.uid == 0)
-            && !needs_root
-    };
-    let instances = input.platform.declared.values().filter(runs_as_root);
-    let roles: BTreeSet<&str> = instances.map(|instance| instance.id.role.as_str()).collect();
-    let verb = match roles.len() {
-        0 => return,
-        1 => "runs",
-        _ => "run",
-    };
-    let message = format!(
-        "{} {verb} as root; write `user \"es_cluster\"` into `cluster`, and `run-as \"root\"` into a role that needs root",
-        Vec::from_iter(roles).join(", ")
-    );
-    safety.warn(Warning::RUNS_AS_ROOT, message);
 }

@@ -17,6 +17,7 @@ pub(super) mod singleton;
 pub(super) mod stops;
 pub(super) mod unanswered;
 pub(super) mod unfinished_maintenance;
+mod users;
 pub(super) mod versions;
 
 use super::{PlanInput, Refusal, Warning};

@@ -26,8 +26,11 @@ impl<'a> OutageCauses<'a> {
             return None;
         }
         let changed = service.work().filter(|facts| facts.is_free() && facts.is_changed());
-        let contexts: Vec<Context> =
-            changed.filter_map(|facts| Some(facts.declared.in_change_from(&ran_with(facts.observed?)?))).collect();
+        let context_of_rules = |facts: &Facts<'_>| {
+            let observed = facts.observed?;
+            Some(facts.declared.in_outage_rules(&ran_with(observed)?, &observed.applied))
+        };
+        let contexts: Vec<Context> = changed.filter_map(context_of_rules).collect();
         let cause = |rule: &'a OutageRule| {
             let judged = |context: &Context| {
                 context.eval_bool(&rule.condition.0).map(|holds| holds.then(|| context.clone())).transpose()

@@ -13,6 +13,7 @@ pub(crate) fn desired_host(at: &str) -> DesiredHost {
         transport: TransportKind::Local,
         ssh: crate::model::SshOptions::default(),
         user: None,
+        log_group: None,
         processor: crate::model::Processor::default(),
         zone: None,
         software: BTreeMap::new(),

@@ -12,10 +12,9 @@ use crate::inventory::{
     FileObservation, HostObservation, InstanceObservation, Inventory, Observation, ProcessObservation, Running,
     ServiceObservation, SoftwareObservation, SupervisorObservation, Verdict,
 };
-use crate::model::Bundle;
 use crate::model::{
-    Digest, Expr, Hook, HostName, HostRequirements, InstanceId, Module, ModuleName, Name, OnChange, Per, ReleaseNotes,
-    Repair, RoleId, Rolling, Rollout, ServiceName, Settled, Strategy, SupervisorKind, TierNames, Version,
+    Bundle, Digest, Expr, Hook, HostName, HostRequirements, InstanceId, Module, ModuleName, Name, OnChange, Per,
+    ReleaseNotes, Repair, RoleId, Rolling, Rollout, ServiceName, Settled, Strategy, SupervisorKind, TierNames, Version,
 };
 use gate::{gate, probe};
 use std::collections::{BTreeMap, BTreeSet};
@@ -84,6 +83,7 @@ pub(crate) fn module(module: &str) -> Module {
         tls: None,
         process: None,
         decodes_secrets: false,
+        declares_host_logs: false,
         ordinal: None,
         tier: None,
         order: TierNames::default(),

@@ -82,6 +82,7 @@ impl Lab {
             transport: TransportKind::Local,
             ssh: SshOptions::default(),
             user: None,
+            log_group: None,
             processor: Processor::default(),
             zone: None,
             software: BTreeMap::new(),

@@ -42,6 +42,7 @@ pub(crate) fn bare_module(name: &str) -> Module {
         tls: None,
         process: None,
         decodes_secrets: false,
+        declares_host_logs: false,
         ordinal: None,
         tier: None,
         order: TierNames::default(),

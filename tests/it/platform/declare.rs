@@ -151,6 +151,7 @@ fn desired_host(name: HostName, spec: &Spec) -> DesiredHost {
         transport: TransportKind::Local,
         ssh: es_cluster::model::SshOptions::default(),
         user: None,
+        log_group: None,
         processor: es_cluster::model::Processor::default(),
         zone: None,
         software: BTreeMap::new(),

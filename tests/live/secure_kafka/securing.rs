@@ -30,6 +30,26 @@ fn at_the_same_ports_the_plan_asks_for_an_outage() {
 }
 
 #[test]
+#[ignore = "two starts of each node"]
+fn a_new_password_of_the_brokers_asks_for_an_outage() {
+    let (lab, _) = lab("password", &format!("kafka on=\"node[1-3]\" {{ {{small}}; {TOPIC}\n{SECURED}}}"));
+    converge(&lab);
+    write(&lab, "new.password", "an0ther-Secret");
+    let with_previous = r#""new.password" from="file" { previous "broker.password" from="file"; }"#;
+    lab.edit(r#""broker.password" from="file""#, with_previous);
+    let before = lab.pids("kafka");
+    let refused = lab.esapply(&[]).expect(7).text();
+    assert!(refused.contains("`broker-password`") && refused.contains("refused: kafka.outage;"), "{refused}");
+    assert_eq!(lab.pids("kafka"), before);
+    lab.esapply(&["--waive", "kafka.outage=it has leaked"]).expect(0);
+    lab.edit("heap \"256m\"", "heap \"260m\"");
+    lab.esplan(&[]).expect(0);
+    lab.edit(with_previous, r#""new.password" from="file""#);
+    lab.esplan(&["status"]).expect(0);
+    assert!(can_write(&lab, &login(&lab, "app", PASSWORD), &format!("{}:9092", lab.address(1))));
+}
+
+#[test]
 #[ignore = "four starts of each node"]
 fn at_new_ports_brokers_and_controllers_keep_serving() {
     let lab = open("securing");

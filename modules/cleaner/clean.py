@@ -40,11 +40,12 @@ DATE = re.compile(r"\d{4}-?\d\d-?\d\d")
 
 
 class File:
-    """A plain file of the user who runs this."""
+    """A plain file."""
 
     def __init__(self, path: str, about: os.stat_result) -> None:
         self.path, self.name = path, os.path.basename(path)
         self.size, self.age = about.st_size, NOW - about.st_mtime
+        self.is_ours = about.st_uid == os.geteuid()
 
     def is_open(self) -> bool:
         """A lease for writing is granted only when nothing else has the file open or mapped. A file that can't be opened, or
@@ -88,14 +89,14 @@ def tell(what: str) -> bool:
 
 
 def files(folder: str) -> Iterator[File]:
-    """The plain files below a folder that belong to us. Links are not followed."""
+    """The plain files below a folder. Links are not followed."""
     for path, _, names in os.walk(folder):
         for name in sorted(names):
             try:
                 about = os.lstat(os.path.join(path, name))
             except FileNotFoundError:
                 continue
-            if stat.S_ISREG(about.st_mode) and about.st_uid == os.geteuid():
+            if stat.S_ISREG(about.st_mode):
                 yield File(os.path.join(path, name), about)
 
 
@@ -104,8 +105,11 @@ def clean_logs(role: str, folder: str) -> None:
     process = running(role) if reopen else None
     rotated = False
     old: List[File] = []
-    for log in files(folder):
-        if not LOG.search(log.name):
+    logs = [log for log in files(folder) if LOG.search(log.name)]
+    if not all(log.is_ours for log in logs):
+        print(f"{folder} has logs of another user than its owner, which are not cleaned", flush=True)
+    for log in logs:
+        if not log.is_ours:
             continue
         if log.age > SETTINGS["delete_after"]:
             log.delete("it is old")
@@ -143,7 +147,7 @@ def running(role: str) -> Optional[int]:
 
 def clean_temporary(role: str) -> None:
     for temporary in files(f"{PREFIX}/run/{role}/tmp"):
-        if temporary.age > SETTINGS["temporary_after"]:
+        if temporary.is_ours and temporary.age > SETTINGS["temporary_after"]:
             temporary.delete("nothing has used it for a long time")
 
 

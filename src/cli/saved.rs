@@ -95,7 +95,7 @@ pub(crate) fn check_still_holds(path: &Path, saved: &Plan, planned: &Planned) ->
     }
 }
 
-/// The claims of the instances that a plan takes for removed. They had evidence or a waiver when it was made.
+/// The claims of the instances that a plan takes for removed. Approving a saved plan approves its removals.
 pub(crate) fn accepted_claims(plan: &Plan) -> BTreeSet<String> {
     let claim = |change: &Change| match change {
         Change::Leaving { instance, service, .. } => Some(claim_name(service, &instance.host)),

@@ -11,10 +11,13 @@ one_of() {
     return 1
 }
 
+# has_folders GENERATION-FOLDER: whether it records folders. An empty record only reserves the name.
+has_folders() { [ -s "$1/es_cluster.folders" ] && is_record "$1" es_cluster.folders; }
+
 # data_of ROLE GENERATION: sets $folders to the data folders, with blanks between. Declared paths have no blanks.
 data_of() {
     folders=
-    if is_record "conf/$1/$2" es_cluster.folders; then
+    if has_folders "conf/$1/$2"; then
         while read -r kind path _; do [ "$kind" != data ] || folders="$folders $path"; done <"conf/$1/$2/es_cluster.folders"
     fi
     [ -n "$folders" ] || folders=data/$1
@@ -23,7 +26,7 @@ data_of() {
 # used_by ROLE: sets $folders to all data folders of the current generation, including those of parts
 used_by() {
     data_of "$1" current
-    is_record "conf/$1/current" es_cluster.folders || return 0
+    has_folders "conf/$1/current" || return 0
     while read -r kind _ path _; do [ "$kind" != part ] || folders="$folders $path"; done <"conf/$1/current/es_cluster.folders"
 }
 

@@ -231,7 +231,7 @@ instance() {
         [ -r "conf/$role/current/secrets" ] && [ -f "conf/$role/current/secrets" ] && [ ! -L "conf/$role/current/secrets" ] &&
             while IFS= read -r value; do say "sealed $role $value"; done <"conf/$role/current/secrets"
     fi
-    if is_record "conf/$role/current" es_cluster.folders; then
+    if has_folders "conf/$role/current"; then
         while read -r kind name value _; do [ "$kind" != part ] || say "part $role $name $value"; done <"conf/$role/current/es_cluster.folders"
     fi
     [ -e "run/$role.moving" ] && say "moving $role"

@@ -189,7 +189,6 @@ carry() {
     shift 2
     [ -d "$to" ] || die "$to is missing; help: run esapply again, which writes it"
     [ -k "$to" ] || return 0
-    give_files "$runs_as" "$to" "$@"
     [ -d "$from" ] && ! [ "$from" -ef "$to" ] || return 0
     for file; do
         [ -f "$from/$file" ] && [ ! -L "$from/$file" ] || continue
@@ -376,7 +375,7 @@ withdraw() {
     if [ -d /run/systemd/system ] && is_root; then remove_unit "$2"; fi
     data_of "$1" current
     for data in $folders; do remember "$1" "$data"; done
-    if is_record "conf/$1/current" es_cluster.folders; then
+    if has_folders "conf/$1/current"; then
         while read -r kind _ path pattern; do [ "$kind" != part ] || remember_part "$1" "$path" "$pattern"; done <"conf/$1/current/es_cluster.folders"
     fi
     for record in proc first held launch reloaded drained moving handing adopting; do erase "run/$1.$record"; done

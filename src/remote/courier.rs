@@ -1,7 +1,7 @@
 //! Brings artifacts to the hosts of a run: from another host if possible, else from this machine.
 //!
 //! A sender logs in to its receiver as the operator, and SSH lets it choose the command. So only hosts with the same roles send
-//! to each other: they hold the same secrets already.
+//! to each other: they are trusted alike.
 
 use super::download::download;
 use super::spread::{Sender, Spread};

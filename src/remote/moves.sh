@@ -53,7 +53,7 @@ copy_data() {
 # folder
 part_of() {
     part=
-    if is_record "conf/$1/$2" es_cluster.folders; then
+    if has_folders "conf/$1/$2"; then
         while read -r kind name path _; do [ "$kind $name" != "part $3" ] || part=$path; done <"conf/$1/$2/es_cluster.folders"
     fi
     [ -z "$part" ] || return 0
@@ -89,7 +89,7 @@ copy_part() {
 parts_to() {
     parts= names=
     for of in current "$2"; do
-        is_record "conf/$1/$of" es_cluster.folders || continue
+        has_folders "conf/$1/$of" || continue
         while read -r word called _ pattern; do
             [ "$word" = part ] || continue
             case " $names " in *" $called "*) continue ;; esac
@@ -115,7 +115,7 @@ move_data() {
     settle "run/.tmp-$1.moving"
     mv -f -- "run/.tmp-$1.moving" "run/$1.moving"
     refill=
-    ! is_record "conf/$1/$2" es_cluster.folders || ! grep -q '^refill$' "conf/$1/$2/es_cluster.folders" || refill=yes
+    ! has_folders "conf/$1/$2" || ! grep -q '^refill$' "conf/$1/$2/es_cluster.folders" || refill=yes
     set -f
     role=$1 generation=$2 user=$runs_as
     set -- $moves
@@ -163,7 +163,7 @@ moved() {
         if [ "$kind" = part ]; then remember_part "$1" "$from" "$pattern"; else remember "$1" "$from"; fi
     done <"run/$1.moving"
     data_of "$1" current
-    if is_record "conf/$1/current" es_cluster.folders; then
+    if has_folders "conf/$1/current"; then
         while read -r word _ path pattern; do
             [ "$word" = part ] || continue
             set_aside "$path" "$pattern" $folders

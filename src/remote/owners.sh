@@ -59,6 +59,19 @@ hand_over() {
     give_keys "$runs_as" "tls/$role"
 }
 
+# give_generations ROLE FILE…: lets only $runs_as write into the writable generations, and gives it the files that the service
+# has written there. The group of an earlier user may be that of the shippers by now.
+give_generations() {
+    is_root || return 0
+    generations=conf/$1
+    shift
+    for writable in "$generations"/*; do
+        [ -k "$writable" ] && [ ! -L "$writable" ] || continue
+        chgrp -- "$(group_of "${runs_as:-root}")" "$writable"
+        give_files "$runs_as" "$writable" "$@"
+    done
+}
+
 handed_over() { erase "run/$1.handing"; }
 
 # share_logs GROUP FOLDER: gives a log folder of $runs_as, with its files and all later ones, to a group. The user has that

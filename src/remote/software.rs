@@ -60,6 +60,7 @@ impl<T: Transport> RemoteHost<T> {
             let role = instance.id.role.as_str();
             calls.add("current_user", [role, &host.account(instance.run_as.as_ref())]);
             calls.add("hand_over", [role].into_iter().chain(folders_of(host, instance).iter().map(String::as_str)));
+            calls.add("give_generations", [role].into_iter().chain(self.service_owned(instance)?));
             calls.add("handed_over", [role]).add("protect_generations", [role]);
             if let Some(group) = &host.log_group {
                 calls.add("share_logs", [group.as_str(), &below(host, &instance.log_dir)]);

@@ -49,7 +49,12 @@ fn private_files_open_to(lab: &Lab, role: &str) -> String {
         let readable = format!("! -path '*/{role}/*' ! -path run/lock -type f ! -perm -{closed_to} -readable");
         as_role(lab, role, &format!("find {places} {readable} 2>/dev/null || :"))
     };
-    find("conf/*/current/ data run tls", "004") + &find("conf", "040")
+    find("conf/*/current/ data run tls conf/*/*/*.keystore", "004") + &find("conf", "040")
+}
+
+/// The generations of other roles into which the process of a role can write.
+fn generations_writable_by(lab: &Lab, role: &str) -> String {
+    as_role(lab, role, &format!("find conf ! -path '*/{role}/*' ! -type l -writable 2>/dev/null || :"))
 }
 
 #[test]
@@ -75,6 +80,7 @@ fn no_role_reads_the_private_files_of_another_and_the_logs_still_arrive() {
     assert!(roles.len() >= 9 && users.len() == roles.len(), "{roles:?} {users:?}");
     for role in &roles {
         assert_eq!(private_files_open_to(lab, role), "", "{role}");
+        assert_eq!(generations_writable_by(lab, role), "", "{role}");
     }
 
     // A file that a service makes later, as at a rotation.

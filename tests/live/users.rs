@@ -210,3 +210,23 @@ fn a_running_platform_gets_another_user_canary_first() {
     both_have_their_data();
     lab.esplan(&["--detailed-exitcode"]).expect(0);
 }
+
+#[test]
+fn an_earlier_user_keeps_no_generation_and_a_rollback_gives_them_back() {
+    let lab = Lab::new("earlier-user", CLUSTER);
+    extend_module(&lab);
+    lab.esplan(&["lock"]).expect(0);
+    lab.esapply(&[]).expect(0);
+    let write_own_store = "umask 007; echo kept >>conf/redis/current/own.store";
+    assert!(succeeds_as("es_cluster", &lab, write_own_store));
+
+    lab.edit("databases 16", "run-as \"nobody\"; databases 16");
+    lab.esapply(&[]).expect(0);
+    assert!(succeeds_as("nobody", &lab, "grep -q kept conf/redis/previous/own.store"));
+    for script in ["cat conf/redis/previous/own.store", "touch conf/redis/previous/planted"] {
+        assert!(!succeeds_as("es_cluster", &lab, script), "{script}");
+    }
+
+    lab.run("esapply", &["rollback", "redis", "--yes"]).expect(0);
+    assert!(succeeds_as("es_cluster", &lab, &format!("{write_own_store}; touch conf/redis/current/new")));
+}

@@ -107,6 +107,13 @@ class Clean(unittest.TestCase):
         self.assertEqual((self.names("log/store"), self.names("run/store/tmp")), (["store.log.2026-01-02.gz"], []))
         self.assertEqual((self.prefix / "log/store/store.log.2026-01-02.gz").stat().st_uid, nobody.pw_uid)
 
+    @unittest.skipUnless(os.geteuid() == 0, "only root can give a file away")
+    def test_a_folder_with_logs_of_an_earlier_user_is_named(self) -> None:
+        theirs = self.put("log/store/store.log.2026-01-01", 40)
+        os.chown(theirs, pwd.getpwnam("nobody").pw_uid, -1)
+        self.assertIn("log/store has logs of another user", "\n".join(self.run_job()))
+        self.assertTrue(theirs.exists())
+
     def test_the_oldest_logs_go_first_when_there_are_too_many(self) -> None:
         for day in range(1, 6):
             self.put(f"log/store/store.log.2026-01-0{day}.gz", 6 - day, size=100)

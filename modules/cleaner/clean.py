@@ -106,8 +106,10 @@ def clean_logs(role: str, folder: str) -> None:
     rotated = False
     old: List[File] = []
     logs = [log for log in files(folder) if LOG.search(log.name)]
-    if not all(log.is_ours for log in logs):
-        print(f"{folder} has logs of another user than its owner, which are not cleaned", flush=True)
+    foreign = [log for log in logs if log.size and not log.is_ours]
+    if foreign:
+        print(f"{folder} has logs of another user than its owner, which are not cleaned, such as {foreign[0].name}")
+        print("help: delete them, or give them to the owner of the folder with chown", flush=True)
     for log in logs:
         if not log.is_ours:
             continue

@@ -30,7 +30,13 @@ pub fn converged(platform: &Platform) -> Inventory {
         let config = own.map(|own| Digest::of(own.config.as_bytes()));
         let version = own.map(|own| own.version.to_string());
         seen.prepared = true;
-        seen.supervisor = SupervisorObservation { pid: own.map(|_| 100), config, running_config: config, version };
+        seen.supervisor = SupervisorObservation {
+            pid: own.map(|_| 100),
+            config,
+            running_config: config,
+            version,
+            runs_as_other_user: false,
+        };
         seen.software = host.software.keys().map(|folder| (folder.clone(), SoftwareObservation::Intact)).collect();
         seen.artifacts = host.software.values().flat_map(|software| &software.parts).map(Bundle::file_name).collect();
         seen.instances =

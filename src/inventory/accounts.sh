@@ -57,6 +57,8 @@ user_of() {
             'service() {') break ;;
         esac
     done <"$1/launch"
+    # A launcher without a user runs as the login that wrote it.
+    [ -n "$runs_as" ] || [ -O "$1/launch" ] || runs_as=$(owner_of "$1/launch")
 }
 
 # is_record GENERATION-FOLDER NAME: whether es_cluster has written this name. The sticky bit marks a generation that the

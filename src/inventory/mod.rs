@@ -355,6 +355,9 @@ pub struct SupervisorObservation {
     pub running_config: Option<Digest>,
     /// Its version.
     pub version: Option<String>,
+    /// Whether another user than our login has started it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub runs_as_other_user: bool,
 }
 
 /// systemd on a host, and our units.

@@ -115,6 +115,7 @@ supervisor() {
     # `read` drops the zero bytes between the words.
     { IFS= read -r words || :; } 2>/dev/null <"/proc/$pid/cmdline" || return 0
     case $words in *"-c$2") say "pid $pid" ;; *) return 0 ;; esac
+    [ -O "/proc/$pid" ] || say other-user
     started= version=
     [ -r run/supervisord.config ] && { IFS= read -r started && IFS= read -r version || :; } <run/supervisord.config
     say "config $started"

@@ -273,6 +273,7 @@ fn supervisor(section: &Section<'_>) -> Result<SupervisorObservation, BadAnswer>
         let (key, value) = line.split_once(' ').unwrap_or((line, ""));
         match key {
             "pid" => seen.pid = Some(value.parse().map_err(|_| section.garbage(line))?),
+            "other-user" => seen.runs_as_other_user = true,
             // The record may be absent or old.
             "config" => seen.running_config = Digest::parse(value).ok(),
             "version" => seen.version = is_folder_name(value).then(|| value.to_owned()),

@@ -152,6 +152,7 @@ keep_owned() {
     chmod 1775 ".tmp-$at"
     for file; do
         [ -f "$at/$file" ] && [ ! -L "$at/$file" ] && [ ! -e ".tmp-$at/$file" ] || continue
+        open_generation "$at"
         give_files "$keeper" "$at" "$file"
         as_user "$keeper" cp -p -- "$at/$file" ".tmp-$at/$file"
     done
@@ -183,12 +184,14 @@ told() {
     said=$(as_user "$@" 2>&1 </dev/null) || die "$(printf '%s\n' "$said" | tail -n 10 | head -c 2048 | tr '\n' ' ')"
 }
 
-# carry ROLE GENERATION FILE…: copies the files that the service has written from the current generation, as $runs_as
+# carry ROLE GENERATION FILE…: opens a generation, and copies the service's own files to it from the current one, as $runs_as
 carry() {
     to="conf/$1/$2" from="conf/$1/current"
     shift 2
     [ -d "$to" ] || die "$to is missing; help: run esapply again, which writes it"
+    open_generation "$to"
     [ -k "$to" ] || return 0
+    give_files "$runs_as" "$to" "$@"
     [ -d "$from" ] && ! [ "$from" -ef "$to" ] || return 0
     for file; do
         [ -f "$from/$file" ] && [ ! -L "$from/$file" ] || continue

@@ -61,10 +61,10 @@ impl<T: Transport> RemoteHost<T> {
                 calls.add("share_logs", [group.as_str(), &below(host, &instance.log_dir)]);
             }
             calls.add("move_data", [role, generation.as_str()]);
-            calls.add("give_generations", [role].into_iter().chain(owned.iter().copied()));
             calls.add("carry", [role, generation.as_str()].into_iter().chain(owned.iter().copied()));
             calls.add("place", [role, generation.as_str()]);
             calls.add("point", [role, generation.as_str()]);
+            calls.add("close_generations", [role, account.as_str()]);
             calls.add("handed_over", [role]);
             if instance.module.scheduled_jobs().is_some() {
                 calls.raw("protect_lock \"$runs_as\"\n");
@@ -82,7 +82,7 @@ impl<T: Transport> RemoteHost<T> {
     }
 
     /// Names of the files that the service itself writes into its generation.
-    pub(super) fn service_owned<'a>(&self, instance: &'a Instance) -> Result<Vec<&'a str>, HostError> {
+    fn service_owned<'a>(&self, instance: &'a Instance) -> Result<Vec<&'a str>, HostError> {
         let names: Vec<&str> = instance.module.service_owned.iter().map(String::as_str).collect();
         match names.iter().find(|name| !is_inside(name)) {
             Some(name) => {

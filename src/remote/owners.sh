@@ -59,18 +59,20 @@ hand_over() {
     give_keys "$runs_as" "tls/$role"
 }
 
-# give_generations ROLE FILE…: lets only $runs_as write into the writable generations, and gives it the files that the service
-# has written there. The group of an earlier user may be that of the shippers by now.
-give_generations() {
+# close_generations ROLE USER: lets only root enter the generations of earlier users, who could read the passwords there. Those of
+# $runs_as and of the declared USER stay open.
+close_generations() (
     is_root || return 0
-    generations=conf/$1
-    shift
-    for writable in "$generations"/*; do
-        [ -k "$writable" ] && [ ! -L "$writable" ] || continue
-        chgrp -- "$(group_of "${runs_as:-root}")" "$writable"
-        give_files "$runs_as" "$writable" "$@"
+    present_user=$runs_as
+    for generation in "conf/$1"/*; do
+        [ ! -L "$generation" ] && [ -e "$generation/launch" ] && [ ! "$generation" -ef "conf/$1/current" ] || continue
+        user_of "$generation" ''
+        [ "$runs_as" = "$present_user" ] || [ "$runs_as" = "$2" ] || chmod go-rwx "$generation"
     done
-}
+)
+
+# open_generation FOLDER: undoes `close_generations`
+open_generation() { if [ -k "$1" ]; then chmod 1775 "$1"; else chmod 755 "$1"; fi; }
 
 handed_over() { erase "run/$1.handing"; }
 

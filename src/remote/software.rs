@@ -57,10 +57,10 @@ impl<T: Transport> RemoteHost<T> {
         }
         calls.raw("long=yes\n");
         for instance in instances {
-            let role = instance.id.role.as_str();
-            calls.add("current_user", [role, &host.account(instance.run_as.as_ref())]);
+            let (role, account) = (instance.id.role.as_str(), host.account(instance.run_as.as_ref()));
+            calls.add("current_user", [role, account.as_str()]);
             calls.add("hand_over", [role].into_iter().chain(folders_of(host, instance).iter().map(String::as_str)));
-            calls.add("give_generations", [role].into_iter().chain(self.service_owned(instance)?));
+            calls.add("close_generations", [role, account.as_str()]);
             calls.add("handed_over", [role]).add("protect_generations", [role]);
             if let Some(group) = &host.log_group {
                 calls.add("share_logs", [group.as_str(), &below(host, &instance.log_dir)]);

@@ -32,6 +32,7 @@ pub(super) fn observe(machine: &SimMachine, wanted: &ObservationRequest) -> Host
             config: machine.supervisor_config,
             running_config: machine.supervisor_config.filter(|_| machine.supervisor.is_some()),
             version: None,
+            runs_as_other_user: false,
         },
         init: init(machine),
         facts: HostFacts {

@@ -100,6 +100,19 @@ fn a_host_gets_no_login_on_its_own_word() {
 }
 
 #[test]
+fn an_undo_record_of_another_host_is_named_and_that_of_an_unconfirmed_instance_is_not() {
+    let impostor = Impostor::new("queue");
+    let folder = impostor.sandbox.prefix(3).join("run/undo");
+    fs::create_dir(&folder).expect("a folder");
+    for (name, instance) in [("own.json", "queue@node3"), ("foreign.json", "queue@node1")] {
+        let record = json!({ "service": "queue", "instance": instance, "setting": "paused", "value": "no" });
+        fs::write(folder.join(name), record.to_string()).expect("written");
+    }
+    let plan = impostor.hears(&[]).0.stdout;
+    assert!(plan.contains("foreign.json is ignored") && !plan.contains("own.json"), "{plan}");
+}
+
+#[test]
 fn a_made_up_service_gets_no_secret_of_its_module() {
     let (did, heard) = Impostor::new("queue-other").hears(&[]);
     assert!(heard.contains("AUTH") && !heard.contains(VALUE), "{heard} {did:?}");

@@ -42,14 +42,10 @@ fn as_role(lab: &Lab, role: &str, command: &str) -> String {
     on_host(lab, &format!("setpriv --reuid={user} --regid={group} --init-groups {command}"))
 }
 
-/// The files of other roles that the process of a role can read, and that are not for every user. Logs are left out, and the
-/// files without secrets that an earlier generation has for the group of its user.
+/// The files of other roles that the process of a role can read, and that are not for every user. Logs are left out.
 fn private_files_open_to(lab: &Lab, role: &str) -> String {
-    let find = |places: &str, closed_to: &str| {
-        let readable = format!("! -path '*/{role}/*' ! -path run/lock -type f ! -perm -{closed_to} -readable");
-        as_role(lab, role, &format!("find {places} {readable} 2>/dev/null || :"))
-    };
-    find("conf/*/current/ data run tls conf/*/*/*.keystore", "004") + &find("conf", "040")
+    let readable = format!("! -path '*/{role}/*' ! -path run/lock -type f ! -perm -004 -readable");
+    as_role(lab, role, &format!("find conf data run tls {readable} 2>/dev/null || :"))
 }
 
 /// The generations of other roles into which the process of a role can write.
@@ -65,6 +61,7 @@ fn no_role_reads_the_private_files_of_another_and_the_logs_still_arrive() {
     let report = lab.esapply(&[]).expect(0).text();
     assert!(report.contains("the user of shipper can read") && report.contains(PER_SERVICE), "{report}");
     assert!(private_files_open_to(lab, "shipper").contains("jaas.conf"));
+    assert!(generations_writable_by(lab, "shipper").contains("conf/opensearch"));
 
     lab.edit(ONE_USER, PER_SERVICE);
     let waivers =

@@ -49,7 +49,7 @@ fn declared() -> Lab {
     let fetching = shared::fetching();
     typed(&lab, &line_of("first-platform.md", "esplan init").replace("node1,node2,node3", &lab.address(1))).expect(0);
     // What the lab needs: its key for SSH, and services that fit on one machine with a full disk.
-    lab.edit("    user \"es_cluster\" //", &format!("    {}\n    user \"es_cluster\" //", machines.ssh_node()));
+    lab.edit("cluster \"controller\" {", &format!("cluster \"controller\" {{\n    {}", machines.ssh_node()));
     lab.edit("broker-password", "heap \"192m\"; offsets-partitions 3; broker-password");
     let small = "heap \"320m\"; config { cluster.routing.allocation.disk.threshold_enabled #false; }";
     let (login, repository) = ("password \"opensearch-es-cluster\"", line_of("backup.md", "repository "));

@@ -2,11 +2,13 @@
 //! platform can get another user.
 
 use crate::canary::redis;
-use crate::lab::{Lab, Ran};
+use crate::lab::{Lab, Ran, alive, signal, until};
+use crate::machines::Machines;
 use std::fs;
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::time::Duration;
 
 const CLUSTER: &str = r#"
 cluster "{cluster}" { user "es_cluster"; supervisor "supervisord"; }
@@ -88,6 +90,14 @@ fn extend_module(lab: &Lab) {
     fs::write(path, module).expect("written");
 }
 
+/// A platform whose Redis has a password.
+fn with_password(name: &str) -> Lab {
+    let secured = CLUSTER.replace("roles {", "secret \"word\" \"password\" from=\"file\"\nroles {");
+    let lab = Lab::new(name, &secured.replace("databases 16", "databases 16; password \"word\""));
+    fs::write(lab.controller.join("password"), "made-up-for-this-test").expect("written");
+    lab
+}
+
 /// Every name that root reads in a generation, and that this one has no use for. Root keeps some of them for itself.
 const RECORDS: &str = r#"
 cd conf/redis/current
@@ -144,9 +154,7 @@ fn what_the_user_of_a_service_plants_changes_and_shows_nothing_outside() {
 
 #[test]
 fn other_users_can_neither_hold_the_lock_nor_hide_an_edit() {
-    let secured = CLUSTER.replace("roles {", "secret \"word\" \"password\" from=\"file\"\nroles {");
-    let lab = Lab::new("records", &secured.replace("databases 16", "password \"word\""));
-    fs::write(lab.controller.join("password"), "made-up-for-this-test").expect("written");
+    let lab = with_password("records");
     lab.esplan(&["lock"]).expect(0);
     lab.esapply(&[]).expect(0);
     let may_lock = || succeeds_as("es_cluster", &lab, "flock -n 9 9<run/lock");
@@ -213,20 +221,58 @@ fn a_running_platform_gets_another_user_canary_first() {
 
 #[test]
 fn an_earlier_user_keeps_no_generation_and_a_rollback_gives_them_back() {
-    let lab = Lab::new("earlier-user", CLUSTER);
+    let lab = with_password("earlier-user");
     extend_module(&lab);
     lab.esplan(&["lock"]).expect(0);
     lab.esapply(&[]).expect(0);
-    let write_own_store = "umask 007; echo kept >>conf/redis/current/own.store";
-    assert!(succeeds_as("es_cluster", &lab, write_own_store));
+    let uses_of_first_user = |generation: &str| {
+        let scripts = ["grep -q made-up redis.conf", "echo kept >>own.store", "touch new"];
+        scripts.map(|script| succeeds_as("es_cluster", &lab, &format!("cd conf/redis/{generation}; {script}")))
+    };
+    assert_eq!(uses_of_first_user("current"), [true; 3]);
 
     lab.edit("databases 16", "run-as \"nobody\"; databases 16");
     lab.esapply(&[]).expect(0);
-    assert!(succeeds_as("nobody", &lab, "grep -q kept conf/redis/previous/own.store"));
-    for script in ["cat conf/redis/previous/own.store", "touch conf/redis/previous/planted"] {
-        assert!(!succeeds_as("es_cluster", &lab, script), "{script}");
-    }
+    assert!(succeeds_as("nobody", &lab, "grep -q kept conf/redis/current/own.store"));
+    assert_eq!([uses_of_first_user("current"), uses_of_first_user("previous")], [[false; 3]; 2]);
 
     lab.run("esapply", &["rollback", "redis", "--yes"]).expect(0);
-    assert!(succeeds_as("es_cluster", &lab, &format!("{write_own_store}; touch conf/redis/current/new")));
+    assert_eq!(uses_of_first_user("current"), [true; 3]);
+}
+
+#[test]
+fn hosts_move_from_a_login_without_root_one_at_a_time() {
+    let two_hosts = CLUSTER.replace("node1 address=\"{network}.1\"", "\"node[1-2]\" address=\"{network}.[1-2]\"");
+    let text = two_hosts.replace("user \"es_cluster\"; ", "").replace("\"node1\"", "\"node[1-2]\"");
+    let lab = Lab::over_ssh("new-login", &text, Machines::up(2, "ops", false));
+    let machines = lab.machines.as_ref().expect("machines");
+    let hosts = [(1, "node1"), (2, "node2")];
+    for (_, host) in hosts {
+        machines.inside(host, "install -d -o ops /opt/es_cluster");
+    }
+    lab.edit(" sudo=#true", " sudo=#false");
+    lab.esplan(&["lock"]).expect(0);
+    lab.esapply(&[]).expect(0);
+    for (number, _) in hosts {
+        redis(&lab, number, "SET key value").expect("an answer");
+    }
+
+    lab.edit(" sudo=#false", " sudo=#true");
+    lab.edit("supervisor \"", "user \"es_cluster\" per-service=#true; supervisor \"");
+    for (_, host) in hosts {
+        let refused = lab.esapply(&[]).expect(7).text();
+        let advice = refused.split_once("`kill ").and_then(|(_, rest)| rest.split_once('`')).expect(&refused);
+        let supervisord = lab.process(host, advice.0.parse().expect("a process id"));
+        signal(supervisord, "TERM");
+        until("the end of supervisord", Duration::from_mins(1), || !alive(supervisord));
+        lab.esapply(&["--only", host]).expect(0);
+        let user = machines.inside(host, "stat -c %U /proc/$(sed -n 's/^pid=//p' /opt/es_cluster/run/redis.proc)");
+        assert_eq!(user.trim(), "es_cluster-redis");
+        // Redis saves only if it may write its folder.
+        for (number, _) in hosts {
+            let answer = redis(&lab, number, "SAVE\r\nGET key").expect("an answer");
+            assert!(answer.starts_with("+OK") && answer.contains("value"), "{answer}");
+        }
+    }
+    lab.esplan(&["--detailed-exitcode"]).expect(0);
 }

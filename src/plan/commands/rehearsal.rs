@@ -47,7 +47,13 @@ fn observed(host: &DesiredHost, instances: &[&Instance]) -> HostObservation {
         user_exists: true,
         artifacts: host.software.values().flat_map(|software| &software.parts).map(Bundle::file_name).collect(),
         software: host.software.keys().map(|folder| (folder.clone(), SoftwareObservation::Intact)).collect(),
-        supervisor: SupervisorObservation { pid: config.map(|_| 1), config, running_config: config, version: None },
+        supervisor: SupervisorObservation {
+            pid: config.map(|_| 1),
+            config,
+            running_config: config,
+            version: None,
+            runs_as_other_user: false,
+        },
         instances: instances
             .iter()
             .map(|instance| (instance.id.role.to_string(), started_before(host, instance)))

@@ -28,7 +28,8 @@ pub(in crate::plan) fn after(
         if let Supervisor::Supervisord(own) = &declared.supervisor {
             let config = Some(Digest::of(own.config.as_bytes()));
             let pid = host.supervisor.pid.or(Some(1));
-            host.supervisor = SupervisorObservation { pid, config, running_config: config, version: None };
+            host.supervisor =
+                SupervisorObservation { pid, config, running_config: config, version: None, runs_as_other_user: false };
         }
     }
     for instance in platform.declared.values().filter(|instance| services.contains(&instance.service)) {

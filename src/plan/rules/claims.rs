@@ -27,12 +27,12 @@ pub(in crate::plan) fn refuse_unconfirmed(input: &PlanInput<'_>, safety: &mut Sa
     }
 }
 
-/// Names the undo records that no run follows. That of an unconfirmed instance is followed once the instance is confirmed.
+/// Names the undo records that no run follows. That of an unconfirmed instance is judged once the instance is confirmed.
 pub(in crate::plan) fn warn_of_foreign_undo(input: &PlanInput<'_>, safety: &mut Safety) {
     for host in input.platform.hosts.values() {
         let records = input.host(&host.name).into_iter().flat_map(|seen| &seen.undo);
         for (name, record) in records {
-            let is_unconfirmed = input.platform.unconfirmed.contains_key(&record.instance);
+            let is_unconfirmed = input.platform.unconfirmed.get(&record.instance) == Some(&record.service);
             if record.belongs_on(&host.name, input.platform) || (is_unconfirmed && record.instance.host == host.name) {
                 continue;
             }

@@ -14,7 +14,7 @@ pub(in crate::plan) fn judge(input: &PlanInput<'_>, safety: &mut Safety) {
     supervisors(input, safety);
     privileges(input, safety);
     capabilities(input, safety);
-    super::users::warn(input, safety);
+    super::users::judge(input, safety);
 }
 
 /// Refuses two instances with one port on a host, unless that is reported with its place in the file already.

@@ -1,14 +1,36 @@
-//! The warnings about the users that services run as.
+//! The rules about the users that services run as.
 
 use super::Safety;
 use crate::desired::Instance;
 use crate::model::{HostName, RequirementKind, TransportKind};
-use crate::plan::{PlanInput, Warning};
+use crate::plan::{PlanInput, Refusal, Warning};
 use std::collections::{BTreeMap, BTreeSet};
 
-pub(super) fn warn(input: &PlanInput<'_>, safety: &mut Safety) {
+pub(super) fn judge(input: &PlanInput<'_>, safety: &mut Safety) {
+    judge_earlier_login(input, safety);
     warn_of_root(input, safety);
     warn_of_shared_user(input, safety);
+}
+
+/// Root takes the folders of a prefix for itself. After that, the supervisord of an earlier login can start nothing.
+fn judge_earlier_login(input: &PlanInput<'_>, safety: &mut Safety) {
+    let selected = input.platform.declared.values().filter(|instance| input.selects(instance));
+    let names: BTreeSet<&HostName> = selected.map(|instance| &instance.id.host).collect();
+    for host in names.into_iter().filter_map(|name| input.platform.hosts.get(name)) {
+        let observed = input.host(&host.name).filter(|seen| seen.uid == 0 && seen.supervisor.runs_as_other_user);
+        let Some(pid) = observed.and_then(|seen| seen.supervisor.pid) else { continue };
+        let name = &host.name;
+        let cause = format!("{name}: es_cluster logs in as root, but another user runs its supervisord");
+        if host.supervisor.supervisord().is_some() {
+            let help = format!(
+                "log in as before, or move one host at a time: `kill {pid}` there stops its instances, then run \
+                 `esapply --only {name}`"
+            );
+            safety.refuse(Refusal::PRIVILEGE, cause, &help);
+        } else {
+            safety.warn("supervisor", format!("{cause}, so an instance that fails under systemd can't be rolled back"));
+        }
+    }
 }
 
 /// Warns of services that run as root only because no user is declared.
@@ -70,7 +92,9 @@ impl<'a> ProcessUser<'a> {
     fn edit(self) -> String {
         match self {
             Self::Login => {
-                "write `ssh sudo=#true` and `user \"es_cluster\" per-service=#true` into `cluster`".to_owned()
+                "write `ssh sudo=#true` and `user \"es_cluster\" per-service=#true` into `cluster`; running hosts \
+                            then move one at a time: `esplan manual security`"
+                    .to_owned()
             }
             Self::OfCluster("root") => "write `user \"es_cluster\" per-service=#true` into `cluster`".to_owned(),
             Self::OfCluster(name) => format!("write `user \"{name}\" per-service=#true` into `cluster`"),

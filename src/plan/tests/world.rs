@@ -354,8 +354,8 @@ pub(crate) fn converged(platform: &Platform) -> Inventory {
         let Some(Observation::Seen(seen)) = inventory.hosts.get_mut(at) else { continue };
         seen.prepared = true;
         let config = host.supervisor.supervisord().map(|own| Digest::of(own.config.as_bytes()));
-        seen.supervisor =
-            SupervisorObservation { pid: Some(1), config, running_config: config, version: Some("4.2".to_owned()) };
+        let (pid, version) = (Some(1), Some("4.2".to_owned()));
+        seen.supervisor = SupervisorObservation { pid, config, running_config: config, version, ..seen.supervisor };
         seen.software = host.software.keys().map(|folder| (folder.clone(), SoftwareObservation::Intact)).collect();
         let parts = host.software.values().flat_map(|software| &software.parts);
         seen.artifacts = parts.map(Bundle::file_name).collect::<BTreeSet<_>>();

@@ -115,7 +115,7 @@ fn three_commands_give_working_clients_and_leave_no_open_port_and_no_secret_in_s
     let machines = lab.machines.as_ref().expect("machines");
     let mut printed = lab.init(&init_of_the_manual(&lab).iter().map(String::as_str).collect::<Vec<_>>()).text();
     // What the lab needs: its key for SSH, and services that fit on one machine with a full disk.
-    lab.edit("    user \"es_cluster\" //", &format!("    {}\n    user \"es_cluster\" //", machines.ssh_node()));
+    lab.edit("cluster \"controller\" {", &format!("cluster \"controller\" {{\n    {}", machines.ssh_node()));
     lab.edit("broker-password", "heap \"192m\"; offsets-partitions 3; broker-password");
     let small = "heap \"320m\"; config { cluster.routing.allocation.disk.threshold_enabled #false; }";
     lab.edit("password \"opensearch-es-cluster\"", &format!("password \"opensearch-es-cluster\"; {small}"));

@@ -57,7 +57,7 @@ user_of() {
             'service() {') break ;;
         esac
     done <"$1/launch"
-    # A launcher without a user runs as the login that wrote it.
+    # An earlier login without root may still run the service that it has written.
     [ -n "$runs_as" ] || [ -O "$1/launch" ] || runs_as=$(owner_of "$1/launch")
 }
 

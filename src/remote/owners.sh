@@ -65,7 +65,7 @@ close_generations() (
     is_root || return 0
     present_user=$runs_as
     for generation in "conf/$1"/*; do
-        [ ! -L "$generation" ] && [ -e "$generation/launch" ] && [ ! "$generation" -ef "conf/$1/current" ] || continue
+        if [ -L "$generation" ] || [ ! -e "$generation/launch" ] || same "$generation" "conf/$1/current"; then continue; fi
         user_of "$generation" ''
         [ "$runs_as" = "$present_user" ] || [ "$runs_as" = "$2" ] || chmod go-rwx "$generation"
     done

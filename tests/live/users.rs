@@ -265,7 +265,10 @@ fn hosts_move_from_a_login_without_root_one_at_a_time() {
         let supervisord = lab.process(host, advice.0.parse().expect("a process id"));
         signal(supervisord, "TERM");
         until("the end of supervisord", Duration::from_mins(1), || !alive(supervisord));
+        let chown = refused.split('`').find(|command| command.starts_with("chown")).expect(&refused);
+        machines.inside(host, chown);
         lab.esapply(&["--only", host]).expect(0);
+        assert_eq!(machines.inside(host, "find /opt/es_cluster -user ops"), "");
         let user = machines.inside(host, "stat -c %U /proc/$(sed -n 's/^pid=//p' /opt/es_cluster/run/redis.proc)");
         assert_eq!(user.trim(), "es_cluster-redis");
         // Redis saves only if it may write its folder.

@@ -23,8 +23,9 @@ fn judge_earlier_login(input: &PlanInput<'_>, safety: &mut Safety) {
         let cause = format!("{name}: es_cluster logs in as root, but another user runs its supervisord");
         if host.supervisor.supervisord().is_some() {
             let help = format!(
-                "log in as before, or move one host at a time: `kill {pid}` there stops its instances, then run \
-                 `esapply --only {name}`"
+                "log in as before, or move one host at a time: there `kill {pid}`, which stops its instances, and \
+                 `chown -hR 0:0 {}`; then run `esapply --only {name}`",
+                host.prefix
             );
             safety.refuse(Refusal::PRIVILEGE, cause, &help);
         } else {

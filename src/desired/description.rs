@@ -167,6 +167,11 @@ impl DescriptionRecord {
         self.hosts = hosts_by_roles.into_iter().map(|(roles, hosts)| (roles, hosts.join(" "))).collect();
     }
 
+    /// Whether both give their roles the same services. A record of an earlier release names none.
+    pub fn has_services_of(&self, other: &Self) -> bool {
+        self.services == other.services
+    }
+
     /// Whether it has this instance of this service.
     pub fn lists(&self, id: &InstanceId, service: &ServiceName) -> bool {
         let has = |words: &str, wanted: &str| words.split(' ').any(|word| word == wanted);

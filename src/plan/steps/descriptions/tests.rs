@@ -54,6 +54,25 @@ fn the_description_comes_before_the_starts_until_the_platform_has_come_up() {
 }
 
 #[test]
+fn the_record_of_an_earlier_release_is_replaced_when_a_host_is_prepared() {
+    let (platform, mut inventory) = (described(&HOSTS, "first"), applied(&HOSTS));
+    let describes = |inventory: &Inventory| {
+        checked(&platform, inventory).steps.iter().any(|step| matches!(step.kind, StepKind::Describe { .. }))
+    };
+    at(&mut inventory, "node1").unprotected = vec!["run/lock".to_owned()];
+    assert!(!describes(&inventory));
+
+    let record = at(&mut inventory, "node2").description.as_mut().expect("a record");
+    let mut fields = serde_json::to_value(&record).expect("JSON");
+    fields.as_object_mut().expect("an object").remove("services");
+    *record = serde_json::from_value(fields).expect("a record");
+    assert!(describes(&inventory));
+
+    at(&mut inventory, "node1").unprotected.clear();
+    assert!(!describes(&inventory));
+}
+
+#[test]
 fn a_deleted_host_is_named_until_a_run_has_reached_its_end() {
     let mut inventory = applied(&HOSTS[..2]);
     of(&mut inventory, "app@node1").on_trial = true;

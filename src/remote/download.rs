@@ -1,6 +1,7 @@
 //! Reads a bundle from a host, for another host that it may not log in to.
 
 use super::{Script, ScriptLimits, Transport, TransportError};
+use crate::inventory::printable;
 use crate::model::{Bundle, Digest, sh_quote};
 use sha2::{Digest as _, Sha256};
 use std::time::Duration;
@@ -22,12 +23,16 @@ pub(super) async fn download(from: &impl Transport, path: &str, bundle: &Bundle)
     for piece in 0..bundle.size.div_ceil(PIECE as u64) {
         let script = Script::new(format!("dd if={} bs={PIECE} skip={piece} count=1", sh_quote(path))).repeatable();
         let output = from.exec(&script, ScriptLimits { time: PIECE_WITHIN, stdout: PIECE }).await?;
+        if output.status != Some(0) {
+            let cause = printable(String::from_utf8_lossy(&output.stderr).trim(), 400);
+            return Err(TransportError::Refused { why: format!("{path} can't be read: {cause}") });
+        }
         hash.update(&output.stdout);
         file.write_all(&output.stdout).await.map_err(unwritable)?;
     }
     file.flush().await.map_err(unwritable)?;
     if Digest::from_bytes(hash.finalize().into()) != bundle.bundle {
-        return Err(TransportError::Refused { why: format!("{path} is damaged or can't be read") });
+        return Err(TransportError::Refused { why: format!("{path} is damaged") });
     }
     Ok(copy)
 }

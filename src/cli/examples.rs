@@ -124,7 +124,7 @@ Examples:
 
 /// `esplan recover`.
 pub(super) const RECOVER: &str = "\
-Every host carries the files that its platform was last applied from, without the values of secrets.
+By default every host carries the files that its platform was last applied from, without the values of secrets.
 The command compares what all hosts carry, and asks when they differ.
 
 Examples:

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Gives `host.logs` to the instances whose template files read it. Other platforms don't pay for it.
 pub(super) fn add(cluster: &Cluster, drafts: &mut BTreeMap<InstanceId, InstanceDraft<'_>>) {
-    let readers = instances_of(drafts, Module::reads_host_logs);
+    let readers = instances_of(drafts, Module::templates_use_host_logs);
     let mut by_host: BTreeMap<HostName, Vec<Json>> = readers.iter().map(|id| (id.host.clone(), Vec::new())).collect();
     for draft in drafts.values() {
         if let Some(rows) = by_host.get_mut(&draft.id.host) {
@@ -23,7 +23,7 @@ pub(super) fn add(cluster: &Cluster, drafts: &mut BTreeMap<InstanceId, InstanceD
 }
 
 /// The hosts on which an instance ships the logs of the others.
-pub(super) fn hosts_with_reader(drafts: &BTreeMap<InstanceId, InstanceDraft<'_>>) -> BTreeSet<HostName> {
+pub(super) fn hosts_with_shipper(drafts: &BTreeMap<InstanceId, InstanceDraft<'_>>) -> BTreeSet<HostName> {
     instances_of(drafts, Module::ships_host_logs).into_iter().map(|id| id.host).collect()
 }
 

@@ -57,7 +57,7 @@ user_of() {
             'service() {') break ;;
         esac
     done <"$1/launch"
-    # An earlier login without root may still run the service that it has written.
+    # A launcher that names no user runs as its owner: the login, or an earlier login without root.
     [ -n "$runs_as" ] || [ -O "$1/launch" ] || runs_as=$(owner_of "$1/launch")
 }
 

@@ -115,7 +115,7 @@ node! {
         /// For a shipper that does not use `host.logs`.
         "ships-logs" {
             /// It reads the log folders of the host's other roles, so `per-service` of `user` gives it their group.
-            declares_host_logs: bool = flag("of-host"),
+            is_marked_as_shipper: bool = flag("of-host"),
         }
         /// The instance's id.
         "ordinal" {
@@ -291,11 +291,11 @@ impl Module {
 
     /// Whether it ships the logs of the host's other roles.
     pub fn ships_host_logs(&self) -> bool {
-        self.declares_host_logs || self.reads_host_logs()
+        self.is_marked_as_shipper || self.templates_use_host_logs()
     }
 
     /// Whether one of its template files reads `host.logs`.
-    pub fn reads_host_logs(&self) -> bool {
+    pub fn templates_use_host_logs(&self) -> bool {
         let reads = |text: &str| text.contains("host.logs") && crate::expr::attributes(text, "host").contains("logs");
         self.templates.values().any(|template| reads(&template.0.value))
     }

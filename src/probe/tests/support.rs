@@ -127,7 +127,7 @@ pub(super) fn module() -> Module {
         tls: None,
         process: None,
         decodes_secrets: false,
-        declares_host_logs: false,
+        is_marked_as_shipper: false,
         ordinal: None,
         tier: None,
         order: TierNames::default(),

@@ -124,13 +124,7 @@ render() {
     touch -- ".tmp-$2/manifest"
     if is_root; then
         chown -hR 0:0 -- ".tmp-$2"
-        if [ -n "$3" ]; then
-            group=$(group_of "$3")
-            chgrp -hR -- "$group" ".tmp-$2"
-            # Files that the group can't read belong to the user. Files that we or root use stay ours.
-            find ".tmp-$2" -type f ! -perm -040 ! -path '*/.placed/*' ! -path ".tmp-$2/secrets" -exec chown -- "${3%%:*}" {} +
-            [ ! -d ".tmp-$2/.placed" ] || chmod 700 ".tmp-$2/.placed"
-        fi
+        [ -z "$3" ] || share_generation "$3" ".tmp-$2"
     fi
     chmod 755 ".tmp-$2"
 }

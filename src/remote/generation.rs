@@ -82,7 +82,7 @@ impl<T: Transport> RemoteHost<T> {
     }
 
     /// Names of the files that the service itself writes into its generation.
-    fn service_owned<'a>(&self, instance: &'a Instance) -> Result<Vec<&'a str>, HostError> {
+    pub(super) fn service_owned<'a>(&self, instance: &'a Instance) -> Result<Vec<&'a str>, HostError> {
         let names: Vec<&str> = instance.module.service_owned.iter().map(String::as_str).collect();
         match names.iter().find(|name| !is_inside(name)) {
             Some(name) => {

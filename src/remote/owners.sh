@@ -59,6 +59,30 @@ hand_over() {
     give_keys "$runs_as" "tls/$role"
 }
 
+# share_generation USER FOLDER: lets a user read a generation that is all root's. Files that the group can't read go to the user,
+# except our records. chgrp comes last, and ends with the folder itself, because the group may be able to write there.
+share_generation() {
+    find "$2" -type f ! -perm -040 ! -path '*/.placed/*' ! -path "$2/secrets" -exec chown -- "${1%%:*}" {} +
+    [ ! -d "$2/.placed" ] || chmod 700 "$2/.placed"
+    chgrp -hR -- "$(group_of "$1")" "$2"
+}
+
+# share_generations ROLE SERVICE-OWNED…: shares the generations that their user can't read because they are all root's. A change
+# of the login to root leaves them so.
+share_generations() (
+    is_root || return 0
+    role=$1
+    shift
+    for generation in "conf/$role"/*; do
+        if [ -L "$generation" ] || [ ! -O "$generation" ] || [ ! -G "$generation" ]; then continue; fi
+        user_of "$generation" ''
+        if [ -z "$runs_as" ] || ! has_user "$runs_as"; then continue; fi
+        case $(group_of "$runs_as") in 0 | root) continue ;; esac
+        give_files "$runs_as" "$generation" "$@"
+        share_generation "$runs_as" "$generation"
+    done
+)
+
 # close_generations ROLE USER: lets only root enter the generations of earlier users, who could read the passwords there. Those of
 # $runs_as and of the declared USER stay open.
 close_generations() (

@@ -58,6 +58,7 @@ impl<T: Transport> RemoteHost<T> {
         calls.raw("long=yes\n");
         for instance in instances {
             let (role, account) = (instance.id.role.as_str(), host.account(instance.run_as.as_ref()));
+            calls.add("share_generations", [role].into_iter().chain(self.service_owned(instance)?));
             calls.add("current_user", [role, account.as_str()]);
             calls.add("hand_over", [role].into_iter().chain(folders_of(host, instance).iter().map(String::as_str)));
             calls.add("close_generations", [role, account.as_str()]);

@@ -186,12 +186,9 @@ fn a_running_platform_gets_another_user_canary_first() {
     lab.edit("databases 16", &format!("databases 16; on \"node2\" {{ data \"{}\" mount=#false; }}", disk.display()));
     let owner = |path: PathBuf| fs::metadata(path).expect("it exists").uid();
     let users = || ["node1", "node2"].map(|host| owner(format!("/proc/{}", lab.pid("redis", host)).into()));
-    // Redis saves only if it may write its folder.
     let both_have_their_data = || {
-        for host in [1, 2] {
-            let answer = redis(&lab, host, "SAVE\r\nGET key").expect("an answer");
-            assert!(answer.starts_with("+OK") && answer.contains("value"), "{answer}");
-        }
+        has_its_data(&lab, 1);
+        has_its_data(&lab, 2);
     };
     lab.esplan(&["lock"]).expect(0);
     let as_root = lab.esapply(&[]).expect(0).text();
@@ -240,42 +237,73 @@ fn an_earlier_user_keeps_no_generation_and_a_rollback_gives_them_back() {
     assert_eq!(uses_of_first_user("current"), [true; 3]);
 }
 
-#[test]
-fn hosts_move_from_a_login_without_root_one_at_a_time() {
-    let two_hosts = CLUSTER.replace("node1 address=\"{network}.1\"", "\"node[1-2]\" address=\"{network}.[1-2]\"");
-    let text = two_hosts.replace("user \"es_cluster\"; ", "").replace("\"node1\"", "\"node[1-2]\"");
-    let lab = Lab::over_ssh("new-login", &text, Machines::up(2, "ops", false));
-    let machines = lab.machines.as_ref().expect("machines");
-    let hosts = [(1, "node1"), (2, "node2")];
-    for (_, host) in hosts {
-        machines.inside(host, "install -d -o ops /opt/es_cluster");
+/// Hosts with a value in Redis, where es_cluster has logged in without root. `cluster.kdl` now asks for `sudo`.
+fn applied_without_root(name: &str, text: &str, hosts: u8) -> Lab {
+    let lab = Lab::over_ssh(name, text, Machines::up(hosts, "ops", false));
+    extend_module(&lab);
+    for number in 1..=hosts {
+        let machines = lab.machines.as_ref().expect("machines");
+        machines.inside(&format!("node{number}"), "install -d -o ops /opt/es_cluster /opt/disk");
     }
     lab.edit(" sudo=#true", " sudo=#false");
     lab.esplan(&["lock"]).expect(0);
     lab.esapply(&[]).expect(0);
-    for (number, _) in hosts {
+    for number in 1..=hosts {
         redis(&lab, number, "SET key value").expect("an answer");
     }
-
     lab.edit(" sudo=#false", " sudo=#true");
+    lab
+}
+
+/// Follows the help of the refusal, which is for this host.
+fn move_to_root(lab: &Lab, host: &str) {
+    let machines = lab.machines.as_ref().expect("machines");
+    let refused = lab.esapply(&[]).expect(7).text().split_whitespace().collect::<Vec<_>>().join(" ");
+    let advised = |program: &str| refused.split('`').find_map(|text| text.strip_prefix(program)).expect(&refused);
+    let supervisord = lab.process(host, advised("kill ").parse().expect("a process id"));
+    signal(supervisord, "TERM");
+    until("the end of supervisord", Duration::from_mins(1), || !alive(supervisord));
+    machines.inside(host, &format!("chown {}", advised("chown ")));
+    // The reason of a waiver is the last word, and has a blank.
+    let options = advised("esapply ").replace('"', "");
+    lab.esapply(&options.splitn(4, ' ').collect::<Vec<_>>()).expect(0);
+    assert_eq!(machines.inside(host, "find /opt/es_cluster -user ops"), "");
+    let user = machines.inside(host, "stat -c %U /proc/$(sed -n 's/^pid=//p' /opt/es_cluster/run/redis.proc)");
+    assert_eq!(user.trim(), "es_cluster-redis");
+}
+
+/// Redis saves only if it may write its folder.
+#[track_caller]
+fn has_its_data(lab: &Lab, host: u8) {
+    let answer = redis(lab, host, "SAVE\r\nGET key").expect("an answer");
+    assert!(answer.starts_with("+OK") && answer.contains("value"), "{answer}");
+}
+
+#[test]
+fn hosts_move_from_a_login_without_root_one_at_a_time() {
+    let two_hosts = CLUSTER.replace("node1 address=\"{network}.1\"", "\"node[1-2]\" address=\"{network}.[1-2]\"");
+    let text = two_hosts.replace("user \"es_cluster\"; ", "").replace("\"node1\"", "\"node[1-2]\"");
+    let lab = applied_without_root("new-login", &text, 2);
     lab.edit("supervisor \"", "user \"es_cluster\" per-service=#true; supervisor \"");
-    for (_, host) in hosts {
-        let refused = lab.esapply(&[]).expect(7).text();
-        let advice = refused.split_once("`kill ").and_then(|(_, rest)| rest.split_once('`')).expect(&refused);
-        let supervisord = lab.process(host, advice.0.parse().expect("a process id"));
-        signal(supervisord, "TERM");
-        until("the end of supervisord", Duration::from_mins(1), || !alive(supervisord));
-        let chown = refused.split('`').find(|command| command.starts_with("chown")).expect(&refused);
-        machines.inside(host, chown);
-        lab.esapply(&["--only", host]).expect(0);
-        assert_eq!(machines.inside(host, "find /opt/es_cluster -user ops"), "");
-        let user = machines.inside(host, "stat -c %U /proc/$(sed -n 's/^pid=//p' /opt/es_cluster/run/redis.proc)");
-        assert_eq!(user.trim(), "es_cluster-redis");
-        // Redis saves only if it may write its folder.
-        for (number, _) in hosts {
-            let answer = redis(&lab, number, "SAVE\r\nGET key").expect("an answer");
-            assert!(answer.starts_with("+OK") && answer.contains("value"), "{answer}");
-        }
+    for host in ["node1", "node2"] {
+        move_to_root(&lab, host);
+        has_its_data(&lab, 1);
+        has_its_data(&lab, 2);
     }
+    lab.esplan(&["--detailed-exitcode"]).expect(0);
+}
+
+/// The generation stays the same, so it is not written again.
+#[test]
+fn a_host_with_a_declared_user_and_disk_moves_to_a_login_with_root() {
+    let text = CLUSTER.replace("user \"es_cluster\"", "user \"es_cluster\" per-service=#true");
+    let text = text.replace("databases 16", "databases 16; data \"/opt/disk\" mount=#false");
+    let lab = applied_without_root("same-generation", &text, 1);
+    let machines = lab.machines.as_ref().expect("machines");
+    let write_own_file = "sh -c 'echo kept >>/opt/es_cluster/conf/redis/current/own.store'";
+    machines.inside("node1", &format!("runuser -u ops -- {write_own_file}"));
+    move_to_root(&lab, "node1");
+    has_its_data(&lab, 1);
+    machines.inside("node1", &format!("runuser -u es_cluster-redis -- {write_own_file}"));
     lab.esplan(&["--detailed-exitcode"]).expect(0);
 }

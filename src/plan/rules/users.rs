@@ -22,9 +22,13 @@ fn judge_earlier_login(input: &PlanInput<'_>, safety: &mut Safety) {
         let name = &host.name;
         let cause = format!("{name}: es_cluster logs in as root, but another user runs its supervisord");
         if host.supervisor.supervisord().is_some() {
+            // After the chown, nothing shows that the owner of a declared folder is the earlier login.
+            let mut instances = input.platform.declared.values().filter(|instance| instance.id.host == *name);
+            let has_folders = instances.any(|instance| instance.disks.all().next().is_some());
+            let waiver = if has_folders { r#" --waive folder-owner="new login""# } else { "" };
             let help = format!(
                 "log in as before, or move one host at a time: there `kill {pid}`, which stops its instances, and \
-                 `chown -hR 0:0 {}`; then run `esapply --only {name}`",
+                 `chown -hR 0:0 {}`; then run `esapply --only {name}{waiver}`",
                 host.prefix
             );
             safety.refuse(Refusal::PRIVILEGE, cause, &help);

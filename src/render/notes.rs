@@ -80,7 +80,11 @@ fn stays(hosts: &str, what: &str, why: WhyStays) -> String {
         WhyStays::Data => {
             format!("data and logs stay on {hosts}: {what}; `esapply destroy --purge-data` deletes them, too")
         }
-        WhyStays::Foreign => format!("es_cluster did not make these, so they stay on {hosts}: {what}"),
+        WhyStays::Foreign => {
+            format!(
+                "these stay on {hosts}, because es_cluster did not make them or another user has files there: {what}"
+            )
+        }
         WhyStays::StartedByHand => {
             format!("these run on {hosts}, were started by hand, and keep running: {what}")
         }

@@ -63,7 +63,7 @@ hand_over() {
 # except our records. chgrp comes last, and ends with the folder itself, because the group may be able to write there.
 share_generation() {
     find "$2" -type f ! -perm -040 ! -path '*/.placed/*' ! -path "$2/secrets" -exec chown -- "${1%%:*}" {} +
-    [ ! -d "$2/.placed" ] || chmod 700 "$2/.placed"
+    [ -L "$2/.placed" ] || [ ! -d "$2/.placed" ] || chmod 700 "$2/.placed"
     chgrp -hR -- "$(group_of "$1")" "$2"
 }
 

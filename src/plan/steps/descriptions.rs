@@ -106,7 +106,7 @@ pub(in crate::plan) fn write<'a>(input: &PlanInput<'_>, before: &'a [StepDraft])
     let lacks_it = |host: &&DesiredHost| {
         carried(&host.name).is_none_or(|record| {
             let is_own = (&record.by, &record.from) == (&declared.record.by, &declared.record.from);
-            // Such a record confirms no removed instance. The first run after the update prepares every host.
+            // Such a record confirms no removed instance. A plain run right after the update prepares every host.
             let is_of_earlier_release = !record.has_services_of(&declared.record);
             // Neither the operator's name nor the release alone makes a plan.
             record.meaning != declared.record.meaning

@@ -23,7 +23,7 @@ pub(super) fn add(cluster: &Cluster, drafts: &mut BTreeMap<InstanceId, InstanceD
 }
 
 /// The hosts on which an instance ships the logs of the others.
-pub(super) fn hosts_with_shipper(drafts: &BTreeMap<InstanceId, InstanceDraft<'_>>) -> BTreeSet<HostName> {
+pub(super) fn hosts_that_ship_logs(drafts: &BTreeMap<InstanceId, InstanceDraft<'_>>) -> BTreeSet<HostName> {
     instances_of(drafts, Module::ships_host_logs).into_iter().map(|id| id.host).collect()
 }
 

@@ -59,7 +59,7 @@ pub(super) fn all(
     }
     let mut supervisors = Supervisors::new(declaration);
     let boot = cluster.boot.then(|| BootOrder::of(drafts));
-    let with_shipper = host_logs::hosts_with_shipper(drafts);
+    let shipping_hosts = host_logs::hosts_that_ship_logs(drafts);
     let mut hosts = BTreeMap::new();
     for (name, mut software) in software {
         let Some(host) = cluster.hosts.get(name) else { continue };
@@ -73,7 +73,7 @@ pub(super) fn all(
             ssh: host.ssh.clone().or(&cluster.ssh),
             prefix: draft::prefix(cluster, host),
             user: cluster.user.clone(),
-            log_group: cluster.user.clone().filter(|_| cluster.has_user_per_service && with_shipper.contains(name)),
+            log_group: cluster.user.clone().filter(|_| cluster.has_user_per_service && shipping_hosts.contains(name)),
             processor: host.processor,
             zone: host.zone.clone(),
             software,

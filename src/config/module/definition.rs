@@ -115,7 +115,7 @@ node! {
         /// For a shipper that does not use `host.logs`.
         "ships-logs" {
             /// It reads the log folders of the host's other roles, so `per-service` of `user` gives it their group.
-            is_marked_as_shipper: bool = flag("of-host"),
+            has_ships_logs_node: bool = flag("of-host"),
         }
         /// The instance's id.
         "ordinal" {
@@ -291,7 +291,7 @@ impl Module {
 
     /// Whether it ships the logs of the host's other roles.
     pub fn ships_host_logs(&self) -> bool {
-        self.is_marked_as_shipper || self.templates_use_host_logs()
+        self.has_ships_logs_node || self.templates_use_host_logs()
     }
 
     /// Whether one of its template files reads `host.logs`.

@@ -127,7 +127,7 @@ pub(super) fn module() -> Module {
         tls: None,
         process: None,
         decodes_secrets: false,
-        is_marked_as_shipper: false,
+        has_ships_logs_node: false,
         ordinal: None,
         tier: None,
         order: TierNames::default(),

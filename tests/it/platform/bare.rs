@@ -42,7 +42,7 @@ pub(crate) fn bare_module(name: &str) -> Module {
         tls: None,
         process: None,
         decodes_secrets: false,
-        is_marked_as_shipper: false,
+        has_ships_logs_node: false,
         ordinal: None,
         tier: None,
         order: TierNames::default(),

@@ -131,6 +131,8 @@ impl Watch<'_> {
     fn canary_hosts_first(&self, applied: &Applied, found: &mut Vec<String>) {
         let watched = self.behaviour.start + self.behaviour.heal + self.platform.rollout.soak;
         let mut canaries: BTreeSet<&HostName> = BTreeSet::new();
+        // A new instance has no soak, and a service that is replaced as a whole has its own canary.
+        let mut restarted: BTreeSet<&InstanceId> = BTreeSet::new();
         let mut started: Option<Duration> = None;
         for traced in &applied.trace {
             match &traced.effect {
@@ -140,13 +142,14 @@ impl Watch<'_> {
                     if room {
                         canaries.insert(&instance.host);
                     }
+                    restarted.extend(canaries.contains(&instance.host).then_some(instance));
                     // Without a restart there is nothing to soak.
                     let soon = started.is_some_and(|started| traced.at < started + watched);
                     if !canaries.contains(&instance.host) && soon {
                         found.push(format!("{:?} {instance} was stopped before {canaries:?} were watched", traced.at));
                     }
                 }
-                Effect::Start { instance, .. } if canaries.contains(&instance.host) => started = Some(traced.at),
+                Effect::Start { instance, .. } if restarted.contains(instance) => started = Some(traced.at),
                 Effect::Switch { instance, .. } if canaries.is_empty() && traced.ready.contains(instance) => {
                     canaries.insert(&instance.host);
                 }

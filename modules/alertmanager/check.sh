@@ -5,12 +5,10 @@ software=$1
 if [ ! -d "$software/bin" ]; then
     exec "$software/amtool" check-config "$2"
 fi
-# Debian builds the program without its templates, and no option names their folder.
+# A lock of an earlier release has the program as Debian builds it.
 templates=/usr/share/prometheus/alertmanager
-if [ ! -r "$templates/default.tmpl" ]; then
-    # A failed step shows only the last line.
-    echo "Debian's Alertmanager lacks its templates. Lock the vendor's download, or run as root on this host:" \
-        "mkdir -p $templates && cp $software/share/prometheus/alertmanager/*.tmpl $templates"
+if [ ! -r "$templates/default.tmpl" ] && grep -qF "$templates" "$software/bin/prometheus-alertmanager"; then
+    echo "Debian's Alertmanager does not find its templates. Run: esplan lock --refresh alertmanager"
     exit 1
 fi
 exec "$software/bin/amtool" check-config "$2"

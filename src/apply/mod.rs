@@ -8,6 +8,7 @@ mod gates_command;
 mod health;
 mod judge;
 mod maintenance;
+mod network;
 mod ready_steps;
 mod report;
 mod roll;
@@ -17,6 +18,7 @@ mod silences;
 mod step;
 
 pub use gates_command::gates;
+pub use network::try_network;
 pub use report::{ApplyOutcome, Event, EventKind, EventSubject, FailureReport};
 pub use report::{HeartbeatReport, MeasuredWork, RunEnd, WaitProgress};
 pub use run::Cancel;

@@ -53,7 +53,7 @@ impl<'a> Silences<'a> {
         let (host, instance, verb) = match &subject {
             EventSubject::Instance(id) => (&id.host, Some(id), "stops"),
             EventSubject::Host(host) => (host, None, "reboots"),
-            EventSubject::Service(_) => return,
+            EventSubject::Service(_) | EventSubject::Network {} => return,
         };
         let new = |(service, rule)| {
             let request = SilenceRequest {

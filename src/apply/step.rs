@@ -79,6 +79,7 @@ impl Executor<'_> {
                 return self.check_before_phase(step, service, rules, members, *within).await;
             }
             StepKind::Backup { service, within } => return self.run.back_up(&step.id, service, *within).await,
+            StepKind::TryPaths { instances } => return Box::pin(run.try_paths(instances)).await,
             StepKind::Certify { instance, source, installs } => {
                 return self.certify(&run.instance_of(step, instance)?, *source, *installs).await;
             }

@@ -4,6 +4,7 @@
 use super::describe::describe;
 use super::fetch::Fetcher;
 use super::needed_artifacts::{ArtifactModules, BadNeed, NeededArtifact, needs};
+use super::recipe::RecipeKind;
 use super::resolve::{Reporter, Unobtainable, resolve};
 use super::{ArtifactError, Cache, Clients, Downloads};
 use crate::lock::{Lock, LockKey};
@@ -28,6 +29,8 @@ pub struct LockRequest<'a> {
     pub clients: &'a Clients,
     /// The mirror and the progress of downloads.
     pub downloads: &'a Downloads,
+    /// Software that only its vendor has comes first. If that is missing, nothing else is fetched.
+    pub fails_early: bool,
 }
 
 /// Why there is no lock.
@@ -70,8 +73,18 @@ pub async fn lock(cache: &Cache, request: &LockRequest<'_>, report: Reporter<'_>
         if needs.is_empty() {
             return outcome.finish();
         }
+        let is_early = request.fails_early && needs.iter().any(has_only_vendor);
+        needs.retain(|need| !is_early || has_only_vendor(need));
         outcome.add(&fetcher, &needs, request.existing, report).await?;
+        if is_early && !outcome.unobtainable.is_empty() {
+            return outcome.finish();
+        }
     }
+}
+
+/// Whether no registry has an artifact.
+fn has_only_vendor(need: &NeededArtifact) -> bool {
+    need.recipes.iter().all(|recipe| matches!(recipe.kind, RecipeKind::File { .. } | RecipeKind::Url(_)))
 }
 
 /// What is locked so far, and what could not be.

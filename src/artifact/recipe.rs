@@ -1,11 +1,11 @@
 //! The sources of a module, rendered for one version. All texts are checked, because they go into arguments of clients,
 //! into XML and into paths.
 
-use super::bundle::{BundleLayout, inner_path};
+use super::bundle::{BundleLayout, Replacement, inner_path};
 use super::checksum::Algorithm;
 use super::downloads::host_in;
 use crate::expr;
-use crate::model::{ArtifactSource, Processor, SourceKind, Template, Version};
+use crate::model::{ArtifactSource, Processor, SourceKind, SourceReplacement, Template, Version};
 use serde_json::json;
 use std::fmt;
 
@@ -116,12 +116,16 @@ impl Recipe {
                 inner_path(&rendered).map_err(|why| bad(&rendered, why))
             }
         };
+        let replacement = |SourceReplacement { file, old, new }: &SourceReplacement| {
+            Ok(Replacement { file: file.clone(), old: text(old)?, new: text(new)? })
+        };
         let mut layout = BundleLayout {
             root: place(&source.root)?,
             into: place(&source.into)?,
             as_it_is: false,
             without: source.without.clone(),
             folders: source.folders.clone(),
+            replacements: source.replacements.iter().map(replacement).collect::<Result<_, _>>()?,
         };
         let kind = match &source.kind {
             SourceKind::File { name } => RecipeKind::File { name: file_name(text(name)?)? },
@@ -220,7 +224,8 @@ impl fmt::Display for Recipe {
                 write!(f, " {key}={}", paths.join(","))?;
             }
         }
-        Ok(())
+        let mut replacements = self.layout.replacements.iter();
+        replacements.try_for_each(|Replacement { file, old, new }| write!(f, " replace={file}:{old}:{new}"))
     }
 }
 

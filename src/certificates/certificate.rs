@@ -168,6 +168,17 @@ impl Certificate {
         }
     }
 
+    /// Whether it has no alternative names, and this `CN`. `openssl req -x509` makes such certificates.
+    pub fn has_only_common_name(&self, name: &str) -> bool {
+        let is_common_name = self.common_name.as_ref().is_some_and(|common| common.eq_ignore_ascii_case(name));
+        is_common_name && self.dns_names.is_empty() && self.addresses.is_empty()
+    }
+
+    /// Whether it is its own issuer.
+    pub fn is_self_signed(&self) -> bool {
+        self.subject == self.issuer
+    }
+
     /// Whether it is valid at a time, in seconds since 1970.
     pub fn is_valid_at(&self, time: u64) -> bool {
         (self.not_before..=self.not_after).contains(&time)

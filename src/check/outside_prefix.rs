@@ -18,7 +18,9 @@ pub(super) fn judge(reading: &Reading<'_>, violations: &mut Vec<Violation>) {
     let listed: ListedFiles<'_> = reading.plan.changes.iter().chain(later_changes).filter_map(listed_file).collect();
     for (number, step) in reading.plan.steps.iter().enumerate() {
         let host_file = match &step.kind {
-            StepKind::Supervise { host } => unlisted_boot_unit(reading, host, &listed),
+            StepKind::Supervise { host } => {
+                unlisted_boot_unit(reading, host, &listed).or_else(|| unlisted_exemption(reading, host, &listed))
+            }
             StepKind::Provide { host, keep, set } => {
                 for (name, value) in
                     keep.iter().chain(set).filter(|(name, value)| !may_set(reading, host, name, **value))
@@ -76,8 +78,8 @@ fn may_install(reading: &Reading<'_>, host: &HostName, package: &str, programs: 
         let is_missing = |name: &String| seen.facts.commands.get(name) == Some(&false);
         seen.uid == 0 && seen.facts.installs == Some(true) && programs.iter().all(is_missing)
     };
-    let of_supervisor = reading.platform.hosts.get(host).map(DesiredHost::supervisor_requirements).unwrap_or_default();
-    let allowed = allowed_requirements(reading, host).chain(of_supervisor.iter().filter(|need| need.allowed));
+    let of_host = reading.platform.hosts.get(host).into_iter().flat_map(DesiredHost::own_requirements);
+    let allowed = allowed_requirements(reading, host).chain(of_host.filter(|need| need.allowed));
     let needed: BTreeSet<&str> = allowed
         .filter_map(|requirement| match &requirement.kind {
             RequirementKind::Command { name, package: Some(known) } if known == package => Some(name.as_str()),
@@ -157,5 +159,14 @@ fn unlisted_boot_unit(reading: &Reading<'_>, host: &HostName, listed: &ListedFil
     let unit = declared.boot.as_ref().map(|boot| Digest::of(boot.unit.as_bytes()));
     let is_there = seen.init.units.get(&name).copied() == unit && seen.init.enabled == unit.is_some();
     let path = format!("{UNIT_FOLDER}/{name}");
+    (!is_there && !listed.contains(&(host, path.as_str()))).then(|| (host.clone(), path))
+}
+
+/// The file that keeps needrestart from our units, unless the host has it or the plan lists it.
+fn unlisted_exemption(reading: &Reading<'_>, host: &HostName, listed: &ListedFiles<'_>) -> Option<(HostName, String)> {
+    let declared = reading.platform.hosts.get(host)?;
+    let seen = reading.host(host).filter(|seen| seen.may_write_units() && seen.init.has_needrestart)?;
+    let is_there = seen.init.exemption == declared.needrestart_exemption().map(|text| Digest::of(text.as_bytes()));
+    let path = declared.needrestart_file();
     (!is_there && !listed.contains(&(host, path.as_str()))).then(|| (host.clone(), path))
 }

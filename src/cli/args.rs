@@ -91,6 +91,8 @@ pub enum EsplanCommand {
     Client(client::ClientFlags),
     /// Write the targets of metrics and the rules of alerts as files; no host is contacted.
     Metrics(super::metrics::MetricsFlags),
+    /// Print the ports of the hosts and their clients, as a table or as rules of a firewall; nothing is changed.
+    Firewall(super::firewall::FirewallFlags),
     /// Show the scheduled jobs: last and next runs, where, and how they ended.
     Jobs(jobs::JobsFlags),
     /// Show which gates and safety rules would block a rollout now, and why.

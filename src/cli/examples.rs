@@ -268,6 +268,12 @@ Examples:
   esplan init --secure --hosts node1,node2,node3 --with MODULE,MODULE
                                        write one for hosts over SSH, with these services, TLS and logins";
 
+pub(super) const FIREWALL: &str = "\
+Examples:
+  esplan firewall                      a table of all ports and their clients
+  esplan firewall node1 --format nftables
+                                       the rules of one host, for `nft -f`";
+
 pub(super) const METRICS: &str = "\
 Examples:
   esplan metrics                       write the files into metrics/

@@ -49,6 +49,7 @@ fn failure(report: &PlanReport) -> Option<FailureReport> {
         subject: EventSubject::Instance(first.clone()),
         action: None,
         why: failures.join("; "),
+        network: Vec::new(),
         answer: None,
         life: None,
         errors: Vec::new(),

@@ -30,8 +30,11 @@ pub(crate) async fn gates(
     let inventory = observe::inventory(&platform, &connections, &options.without, false).await;
     current_runs::tell(&inventory, terminal);
     let rehearsal = rehearsal_on(&platform, &inventory, &options);
-    let answers = apply::gates(&platform, &inventory, &connections, &options).await;
-    let gates = render::gates(&platform, &rehearsal, &answers);
+    let (answers, network) = tokio::join!(
+        apply::gates(&platform, &inventory, &connections, &options),
+        apply::try_network(&platform, &inventory, &connections, &options)
+    );
+    let gates = render::gates(&platform, &rehearsal, &answers).with_network(network);
     terminal.print(&match format {
         PlainFormat::Text => {
             let requirements =

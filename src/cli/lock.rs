@@ -44,6 +44,9 @@ pub struct LockFlags {
     /// Write a new lock although hosts run other software of the same versions.
     #[arg(long)]
     pub replace: bool,
+    /// Fetch nothing else while software is missing that only its vendor has.
+    #[arg(skip)]
+    pub fails_early: bool,
 }
 
 /// Writes `cluster.lock` and `cluster.modules`.
@@ -112,6 +115,7 @@ pub(super) async fn obtain(
         vendor: vendor_folders,
         clients: &Clients::default(),
         downloads: &downloads,
+        fails_early: flags.fails_early,
     };
     let progress = LockProgress::new(terminal, &downloads);
     let report = |event| progress.report(event);

@@ -1,7 +1,7 @@
 //! What `esplan lock` warns of: incomplete software, and files of the operator that it has not used.
 
 use crate::artifact::{ArtifactModules, EXPORTED_LOCK};
-use crate::desired::IncompleteSoftware;
+use crate::desired::{IncompleteSoftware, with_parts_of_plugins};
 use crate::inventory::printable;
 use crate::lock::Lock;
 use std::collections::BTreeSet;
@@ -19,7 +19,12 @@ const LONGEST_NAME: usize = 200;
 pub(super) fn warnings(lock: &Lock, modules: &ArtifactModules, vendor_folders: &[PathBuf]) -> Vec<String> {
     let software = lock.artifacts.iter().filter(|(key, _)| key.plugin.is_none());
     let incomplete: BTreeSet<IncompleteSoftware> = software
-        .filter_map(|(key, locked)| IncompleteSoftware::of(modules.get(&key.module)?, &key.version, locked))
+        .filter_map(|(key, locked)| {
+            let module = modules.get(&key.module)?;
+            let of_module = lock.artifacts.iter().filter(|(other, _)| other.module == key.module);
+            let bundles: Vec<_> = of_module.filter_map(|(_, other)| other.bundle.clone()).collect();
+            IncompleteSoftware::of(module, &key.version, &with_parts_of_plugins(module, locked, &bundles))
+        })
         .collect();
     let incomplete = incomplete.iter().map(|software| warning(&software.message, &software.help));
     incomplete.chain(vendor_folders.iter().filter_map(|folder| unused_files(lock, folder))).collect()

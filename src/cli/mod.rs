@@ -18,6 +18,7 @@ mod examples;
 pub mod exit;
 mod failed_change;
 pub mod files;
+mod firewall;
 pub mod flags;
 mod fmt;
 pub mod format;
@@ -95,6 +96,7 @@ pub fn esplan(modules: &'static Dir<'static>, docs: &Dir<'static>) -> Exit {
             Some(EsplanCommand::Init(flags)) => init::init(&args.common, flags, &terminal).await,
             Some(EsplanCommand::Client(flags)) => client::client(&args.common, flags, &terminal).await,
             Some(EsplanCommand::Metrics(flags)) => metrics::metrics(&args.common, flags, &terminal).await,
+            Some(EsplanCommand::Firewall(flags)) => firewall::firewall(&args.common, flags, &terminal).await,
             Some(EsplanCommand::Lock(flags)) => lock::lock(&args.common, flags, &terminal).await,
             Some(EsplanCommand::Recover(flags)) => recover::recover(&args.common, flags, &terminal).await,
             Some(EsplanCommand::Modules(flags)) => modules::modules(&args.common, flags, &terminal),

@@ -20,7 +20,7 @@ const HOST_LIMIT: Duration = Duration::from_secs(30);
 const VERIFY_LIMIT: Duration = Duration::from_mins(10);
 
 /// Hosts that are observed at the same time.
-const PARALLEL_HOSTS: usize = 64;
+pub(super) const PARALLEL_HOSTS: usize = 64;
 
 /// Largest snapshot, in bytes.
 const SNAPSHOT_LIMIT: u64 = 1 << 30;

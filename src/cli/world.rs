@@ -60,16 +60,17 @@ impl LiveConnections {
         }
         let courier = Arc::new(courier);
         let ssh = ssh_transports.values().cloned().collect();
-        for name in platform.hosts.keys() {
+        for (name, host) in &platform.hosts {
+            let python = host.python.clone();
             if let Some(transport) = ssh_transports.remove(name) {
                 let machine = RemoteHost::new(name.clone(), Arc::clone(&transport), bundles.clone());
                 transports.insert(name.clone(), transport);
-                hosts.insert(name.clone(), Arc::new(machine.supplied_by(Arc::clone(&courier))));
+                hosts.insert(name.clone(), Arc::new(machine.with_python(python).supplied_by(Arc::clone(&courier))));
             } else {
                 let local = Arc::new(Local);
                 transports.insert(name.clone(), local.clone());
                 let machine = RemoteHost::new(name.clone(), local, bundles.clone());
-                hosts.insert(name.clone(), Arc::new(machine.supplied_by(Arc::clone(&courier))));
+                hosts.insert(name.clone(), Arc::new(machine.with_python(python).supplied_by(Arc::clone(&courier))));
             }
         }
         let tunnels = Arc::new(Tunnels::new(transports));

@@ -3,7 +3,7 @@
 use super::DesiredHost;
 use super::draft::InstanceDraft;
 use super::render::Renderer;
-use crate::model::{Cluster, Module, RequirementKind};
+use crate::model::{Cluster, Module, RequirementKind, USUAL_PYTHON};
 use std::sync::Arc;
 
 /// Something that an instance needs from its host.
@@ -32,11 +32,15 @@ impl DesiredHost {
         supervisor.map(|supervisor| &supervisor.requirements[..]).unwrap_or_default()
     }
 
+    /// These, and the programs that es_cluster itself runs there.
+    pub fn own_requirements(&self) -> impl Iterator<Item = &HostRequirement> {
+        self.supervisor_requirements().iter().chain(self.tools.iter().filter(|_| !self.idle))
+    }
+
     /// The file that keeps allowed kernel settings for the next boot. Each host of each cluster has its own file,
     /// because sandbox hosts share a machine.
     pub fn kernel_file(&self) -> String {
-        let name: String = self.units.chars().map(|c| if c.is_ascii_alphanumeric() { c } else { '-' }).collect();
-        format!("{KERNEL_FOLDER}/60-{name}.conf")
+        format!("{KERNEL_FOLDER}/60-{}.conf", self.file_stem())
     }
 }
 
@@ -59,9 +63,7 @@ pub(super) fn needs(
         }
     }
     if draft.role.tls.as_ref().is_some_and(|tls| tls.own.is_none()) {
-        let kind = RequirementKind::openssl();
-        let allowed = cluster.allow.iter().any(|name| name.value == kind.name());
-        needs.push(HostRequirement { kind, wish: false, allowed });
+        needs.push(needed(cluster, RequirementKind::openssl()));
     }
     let free_disk = match &host.free_disk {
         Some(expr) => renderer.number(expr).and_then(|bytes| u64::try_from(bytes).ok())?,
@@ -79,9 +81,25 @@ pub(super) fn of_module(
     let mut needs = Vec::new();
     for need in &module.host.needs {
         if renderer.holds(need.when.as_ref())? {
-            let allowed = cluster.allow.iter().any(|name| name.value == need.kind.name());
-            needs.push(HostRequirement { kind: need.kind.clone(), wish: need.wish, allowed });
+            needs.push(HostRequirement { wish: need.wish, ..needed(cluster, need.kind.clone()) });
+        }
+    }
+    for python in &module.host.pythons {
+        if renderer.holds(python.when.as_ref())? {
+            let path = renderer.string(&python.path)?;
+            needs.extend((path == USUAL_PYTHON).then(|| needed(cluster, RequirementKind::usual_python())));
+            needs.push(needed(cluster, python.kind(path)?));
         }
     }
     Some(needs)
+}
+
+/// The programs that es_cluster itself runs on a host.
+pub(super) fn tools(cluster: &Cluster) -> Vec<HostRequirement> {
+    RequirementKind::tools().map(|kind| needed(cluster, kind)).into()
+}
+
+fn needed(cluster: &Cluster, kind: RequirementKind) -> HostRequirement {
+    let allowed = cluster.allow.iter().any(|name| name.value == kind.name());
+    HostRequirement { kind, wish: false, allowed }
 }

@@ -5,9 +5,10 @@ use super::declaration::Declaration;
 use super::draft::{self, InstanceDraft};
 use super::software::ModuleSoftware;
 use super::supervisor::{self, SupervisordPaths, Supervisors};
-use super::{DesiredHost, Software, Supervisor, host_logs, systemd};
+use super::{DesiredHost, Software, Supervisor, host_logs, host_requirements, systemd};
 use crate::diag::Diagnostics;
-use crate::model::{HostName, InstanceId, RunAs};
+use crate::model::{HostName, InstanceId, RunAs, SshOptions, TransportKind, sh_quote};
+use core::net::IpAddr;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -24,9 +25,43 @@ impl DesiredHost {
         }
     }
 
+    /// How to declare an IP address in place of its name, while SSH goes on using the name.
+    pub fn advice_for_address(&self, address: Option<IpAddr>) -> String {
+        let address = address.map_or_else(|| "IP-ADDRESS".to_owned(), |address| address.to_string());
+        let line = format!("in `hosts` give {} `address=\"{address}\"`", self.name);
+        match self.ssh.host {
+            Some(_) => line,
+            None => format!("{line} and the block `{{ ssh host=\"{}\"; }}`", self.address),
+        }
+    }
+
+    /// The command for the operator's shell that runs a command as root on this host. That one has no quotes.
+    pub fn as_root(&self, command: &str) -> String {
+        if self.transport == TransportKind::Local {
+            return format!("sudo {command}");
+        }
+        let is_plain = |text: &str| text.chars().all(|c| c.is_ascii_alphanumeric() || "@:/.,_-=~".contains(c));
+        let word = |text: &str| if is_plain(text) { text.to_owned() } else { sh_quote(text) };
+        let SshOptions { host, user, port, identity, known_hosts, proxy_jump, sudo, .. } = &self.ssh;
+        let known_hosts = known_hosts.as_ref().map(|file| format!("UserKnownHostsFile={file}"));
+        let options = [("-p", port.map(|port| port.to_string())), ("-i", identity.clone()), ("-J", proxy_jump.clone())];
+        let options = options.into_iter().chain([("-o", known_hosts), ("-l", user.clone())]);
+        let mut words = vec!["ssh".to_owned()];
+        words.extend(options.filter_map(|(flag, value)| Some(format!("{flag} {}", word(&value?)))));
+        words.push(word(host.as_ref().unwrap_or(&self.address)));
+        // The manual's line in `sudoers` allows only this shell.
+        words.push(if *sudo == Some(true) { format!("\"sudo /bin/sh -c '{command}'\"") } else { command.to_owned() });
+        words.join(" ")
+    }
+
     /// Name of the unit that starts its instances at boot.
     pub fn boot_unit(&self) -> String {
         format!("{}.service", self.units)
+    }
+
+    /// The name of its files in the folders of the system, without an ending.
+    pub(super) fn file_stem(&self) -> String {
+        self.units.chars().map(|c| if c.is_ascii_alphanumeric() { c } else { '-' }).collect()
     }
 
     /// Name of the unit of a role.
@@ -74,6 +109,8 @@ pub(super) fn all(
             prefix: draft::prefix(cluster, host),
             user: cluster.user.clone(),
             log_group: cluster.user.clone().filter(|_| cluster.has_user_per_service && shipping_hosts.contains(name)),
+            python: cluster.python.clone(),
+            tools: host_requirements::tools(cluster),
             processor: host.processor,
             zone: host.zone.clone(),
             software,

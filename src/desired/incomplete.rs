@@ -2,7 +2,7 @@
 
 use super::Platform;
 use crate::lock::Locked;
-use crate::model::{Module, Version};
+use crate::model::{Bundle, Module, Version};
 use std::collections::BTreeSet;
 use std::fmt;
 
@@ -33,6 +33,18 @@ impl IncompleteSoftware {
             ),
         })
     }
+}
+
+/// The entry of some software, as if it had the missed parts that these plugins are unpacked into.
+pub fn with_parts_of_plugins(module: &Module, locked: &Locked, plugins: &[Bundle]) -> Locked {
+    let mut completed = locked.clone();
+    let missed = module.artifact.iter().flat_map(|artifact| &artifact.parts).filter(|part| part.gives.is_some());
+    for part in missed.filter(|part| plugins.iter().any(|plugin| plugin.into == part.path)) {
+        if let Some(contents) = &mut completed.contents {
+            contents.parts.insert(part.path.clone(), true);
+        }
+    }
+    completed
 }
 
 impl fmt::Display for IncompleteSoftware {

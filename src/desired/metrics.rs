@@ -3,6 +3,7 @@
 use super::declaration::Declaration;
 use super::draft::InstanceDraft;
 use super::exports::Exporter;
+use super::port_address::PortAddress;
 use crate::diag::Diagnostics;
 use crate::expr::{Context, SharedValue, url_host};
 use crate::model::{AlertRule, Cluster, InstanceId, MONITORED, MetricsSection, Module, ModuleName, Name, Role, Value};
@@ -24,15 +25,23 @@ struct MetricsAddress {
     exporter: Option<String>,
 }
 
-/// The name `monitored`; `None` if no role collects metrics. `exporter` describes an instance that has clients.
+impl MetricsAddress {
+    fn port(&self) -> Option<u16> {
+        let (_, rest) = self.url.split_once("://")?;
+        Some(PortAddress::parse(rest.split(['/', '?']).next()?)?.port)
+    }
+}
+
+/// The name `monitored`, and the ports of its targets; `None` if no role collects metrics. `exporter` describes an instance
+/// that has clients.
 pub(super) fn monitored(
     declaration: Declaration<'_>,
     drafts: &BTreeMap<InstanceId, InstanceDraft<'_>>,
     exporter: fn(&Cluster, &InstanceDraft<'_>) -> Option<Exporter>,
-) -> Option<Context> {
+) -> Option<(Context, BTreeSet<PortAddress>)> {
     let Declaration { cluster, modules, .. } = declaration;
     let (_, collector) = collecting_role(declaration)?;
-    let mut targets = Vec::new();
+    let (mut targets, mut ports) = (Vec::new(), BTreeSet::new());
     let mut authorities = BTreeSet::new();
     let mut with_alerts: BTreeSet<&ModuleName> = [&collector.name.value].into();
     let others = collector.collects_metrics.as_ref().and_then(|section| section.others.as_ref());
@@ -53,6 +62,7 @@ pub(super) fn monitored(
         };
         let Some(address) = address else { continue };
         targets.push(target(draft, &address));
+        ports.extend(address.port().map(|port| PortAddress { address: draft.host.address.value.clone(), port }));
         authorities.extend(address.ca);
         with_alerts.insert(&module.name.value);
     }
@@ -61,7 +71,9 @@ pub(super) fn monitored(
         with_alerts.flat_map(|module| module.alerts.iter().map(|rule| alert(&module.name.value, rule))).collect();
     let ca: Vec<&str> = authorities.iter().map(|pem| pem.trim_end()).collect();
     let value = SharedValue::new(&json!({ "targets": targets, "alerts": alerts, "ca": ca.join("\n") }));
-    Some(Context::new(&json!({})).with_answer([(MONITORED.to_owned(), value)], targets.len() * VALUES_OF_TARGET))
+    let context =
+        Context::new(&json!({})).with_answer([(MONITORED.to_owned(), value)], targets.len() * VALUES_OF_TARGET);
+    Some((context, ports))
 }
 
 /// The first role by name that collects metrics. An external one goes first, because it needs the files.

@@ -34,14 +34,17 @@ mod logs;
 mod metrics;
 mod metrics_files;
 mod missing_secrets;
+mod needrestart;
 mod needs;
 mod neighbours;
+mod network;
 mod open_ports;
 mod overrides;
 mod overruled_keys;
 mod paths;
 mod phase_rendering;
 mod platform;
+mod port_address;
 mod probed;
 mod refusals;
 mod render;
@@ -67,13 +70,16 @@ pub use external::ExternalInstance;
 pub use file::{DesiredFile, FilePlace, FileSettings};
 pub use flow::{HeartbeatFlow, HeartbeatSender};
 pub use host_requirements::HostRequirement;
-pub use incomplete::IncompleteSoftware;
+pub use incomplete::{IncompleteSoftware, with_parts_of_plugins};
 pub use job::{DesiredJob, JobDeletion};
 pub use launch::{LAUNCHER, definition};
 pub use logs::InstanceLogs;
+pub use needrestart::NEEDRESTART_FOLDER;
+pub use network::{ClientGroup, FirewallPort, InboundPort, Network, NetworkPath, OtherClients, PathEnd};
 pub use open_ports::OpenPort;
 pub use overrides::{FileValues, value_text};
 pub use phase_rendering::{PhaseRenderer, RanWith, UpgradePhase, marks_phase, phase_of_file};
+pub use port_address::PortAddress;
 pub use refusals::{Logins, ModuleObjection, ObjectionTime, Objections};
 pub use software::Software;
 pub use supervisor::SupervisordPaths;
@@ -123,6 +129,8 @@ pub struct Platform {
     pub secrets: BTreeMap<String, Secret>,
     /// The jobs of `esapply run`, by role, name and host.
     pub jobs: Vec<DesiredJob>,
+    /// The ports that roles connect to, beside those of their own services.
+    pub clients: Vec<ClientGroup>,
     /// The files of `esplan metrics` by name; none unless a role collects metrics.
     pub metrics_files: BTreeMap<String, String>,
     /// Accepted drift: files that were changed on their hosts, by path, and overriding settings, by key.
@@ -194,6 +202,10 @@ pub struct DesiredHost {
     pub user: Option<String>,
     /// The group of all its log folders, by which a shipper reads those of other users.
     pub log_group: Option<String>,
+    /// `python` of the cluster.
+    pub python: Option<String>,
+    /// The programs that es_cluster itself runs there.
+    pub tools: Vec<HostRequirement>,
     /// The declared processor, which its software is for.
     pub processor: Processor,
     /// The zone that it is in.

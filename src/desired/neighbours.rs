@@ -8,6 +8,7 @@ use super::exports::{EndpointWithAccount, Exporter};
 use super::external::ExternalInstance;
 use super::metrics::monitored;
 use super::needs::{NeedsCollector, PlatformNeeds};
+use super::port_address::PortAddress;
 use super::used_services::{Providers, UsedNames};
 use crate::config::{params_of, ports_of, template_params, version_of, with_nodes_of_ports};
 use crate::diag::Diagnostics;
@@ -34,6 +35,8 @@ pub(super) struct Neighbours {
     providers: Providers,
     /// The name `monitored`, if a role collects metrics.
     pub(super) monitored: Option<Context>,
+    /// The ports that it reads.
+    pub(super) metrics_ports: BTreeSet<PortAddress>,
     needs: PlatformNeeds,
     /// The instances of external roles.
     pub(super) external: BTreeMap<InstanceId, ExternalInstance>,
@@ -92,12 +95,14 @@ impl Neighbours {
             let values = ServiceValues::new(&name, members, clients.remove(&name).unwrap_or_default());
             (name, values)
         });
+        let (monitored, metrics_ports) = monitored(declaration, drafts, exporter).unzip();
         Self {
             places,
             modules: modules.into_iter().map(|(name, entries)| (name, SharedValue::list(entries))).collect(),
             services: services.collect(),
             providers,
-            monitored: monitored(declaration, drafts, exporter),
+            monitored,
+            metrics_ports: metrics_ports.unwrap_or_default(),
             needs: PlatformNeeds::default(),
             external,
             none: SharedValue::list([]),

@@ -9,6 +9,7 @@ use super::host_requirements::RenderedRequirements;
 use super::launch::LAUNCHER;
 use super::missing_secrets::missing_secrets;
 use super::neighbours::{Neighbours, ServiceContexts};
+use super::network::client_groups;
 use super::refusals::{FreeConfigs, Objections, Objector, refuse};
 use super::render::Renderer;
 use super::scheduled::{ScheduledJobs, with_software};
@@ -46,6 +47,7 @@ pub(super) fn render(
     let mut services = services(&drafts, mistakes);
     limits::set(cluster, &mut instances, &mut services);
     let hosts = hosts::all(declaration, &drafts, mistakes);
+    let clients = client_groups(declaration, &drafts, &neighbours, &scheduled, mistakes);
     Platform {
         cluster: cluster.name.value.clone(),
         rollout: cluster.rollout.clone(),
@@ -60,6 +62,7 @@ pub(super) fn render(
         services,
         secrets: secrets.iter().map(|(name, secret)| (name.clone(), secret.clone())).collect(),
         jobs,
+        clients,
         metrics_files: metrics_files::all(declaration, neighbours.monitored.as_ref(), mistakes),
         accepted: accepted(cluster),
         file_conflicts: FileConflicts::default(),

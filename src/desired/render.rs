@@ -158,6 +158,16 @@ impl<'a> Renderer<'a> {
         number
     }
 
+    /// A text.
+    pub(super) fn string(&mut self, expr: &Expr) -> Option<String> {
+        let text = self.value(expr)?.as_str().map(str::to_owned);
+        if text.is_none() {
+            let diag = Diag::at(Code::RenderFailed, expr.0.span, "this expression does not give a text");
+            self.report(diag.help("name a parameter, or write the text in single quotes"));
+        }
+        text
+    }
+
     /// Any value.
     pub(super) fn value(&mut self, expr: &Expr) -> Option<serde_json::Value> {
         let result = self.masked.eval(&expr.0.value);

@@ -44,8 +44,12 @@ impl<'a> ScheduledJobs<'a> {
     /// `scheduled` in templates, if the module takes the jobs. `shared`: hosts must agree which of them runs a job.
     pub(super) fn names(&self, module: &Module, host: &HostName) -> Option<(String, SharedValue)> {
         module.scheduled_jobs()?;
-        let shared = self.on(host).any(|job| !job.each_host);
-        Some(("scheduled".to_owned(), SharedValue::new(&json!({ "shared": shared }))))
+        Some(("scheduled".to_owned(), SharedValue::new(&json!({ "shared": self.are_shared(host) }))))
+    }
+
+    /// Whether a host has a job that only one of several hosts runs.
+    pub(super) fn are_shared(&self, host: &HostName) -> bool {
+        self.on(host).any(|job| !job.each_host)
     }
 
     fn on(&self, host: &HostName) -> impl Iterator<Item = &'a DesiredJob> {

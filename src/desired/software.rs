@@ -1,7 +1,7 @@
 //! The software of an instance. The name of a software folder has a hash of its content.
 
 use super::declaration::Declaration;
-use super::{IncompleteSoftware, context};
+use super::{IncompleteSoftware, context, with_parts_of_plugins};
 use crate::config::version_of;
 use crate::diag::{Code, Diag, Diagnostics, Span, Spanned};
 use crate::lock::{LockKey, Locked};
@@ -22,7 +22,7 @@ pub struct Software {
     pub version: Version,
     /// Its bundles, in order. Empty if the software is already on the host (`system`).
     pub parts: Vec<Bundle>,
-    /// What its own bundle holds; `None` if the lock does not say.
+    /// What its own bundle holds, and the parts that its plugins give it; `None` if the lock does not say.
     pub contents: Option<Contents>,
     /// What it lacks of its vendor's release.
     pub incomplete: Option<IncompleteSoftware>,
@@ -135,7 +135,13 @@ impl SoftwareUse<'_> {
         let locked = entry(None, &version)?;
         let mut parts: Vec<Bundle> = locked.bundle.iter().cloned().collect();
         for (plugin, version) in declared_plugins {
-            parts.extend(entry(Some(plugin), version)?.bundle.clone());
+            let bundle = entry(Some(plugin), version)?.bundle.clone();
+            if bundle.as_ref().is_some_and(|bundle| is_own_part(module, locked, &bundle.into)) {
+                let diag =
+                    Diag::at(Code::Duplicate, version.span, format!("this build of `{name}` has `{plugin}` itself"));
+                return Err(Box::new(diag.label("it would be there twice").help("remove this plugin")));
+            }
+            parts.extend(bundle);
         }
 
         let digests = parts.iter().flat_map(|part| [part.bundle.to_string(), part.into.clone()]);
@@ -144,13 +150,14 @@ impl SoftwareUse<'_> {
         let version = version.value;
         let folder = format!("{name}-{version}-{}", hash.short());
         let home = locked.system.clone().unwrap_or_else(|| format!("{}/software/{folder}", self.prefix));
+        let completed = with_parts_of_plugins(module, locked, &parts);
         let software = Software {
             folder,
             module: name.clone(),
             version: version.clone(),
             parts,
-            contents: locked.contents.clone(),
-            incomplete: IncompleteSoftware::of(module, &version, locked),
+            incomplete: IncompleteSoftware::of(module, &version, &completed),
+            contents: completed.contents,
         };
         let plugins = cluster.versions.get(name).into_iter().flat_map(|spec| &spec.plugins);
         let plugins = plugins.map(|(name, version)| (name.clone(), version.value.clone())).collect();
@@ -171,6 +178,12 @@ impl SoftwareUse<'_> {
             }
         }
     }
+}
+
+/// Whether the software has a part at this path that other builds get from a plugin.
+fn is_own_part(module: &Module, locked: &Locked, path: &str) -> bool {
+    let mut parts = module.artifact.iter().flat_map(|artifact| &artifact.parts);
+    locked.has_part(path) == Some(true) && parts.any(|part| part.gives.is_some() && part.path == path)
 }
 
 fn not_locked(key: &LockKey, span: Span) -> Diag {

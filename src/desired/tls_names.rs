@@ -103,7 +103,8 @@ fn certificate_names(
         written.extend(rows(list, renderer).iter().filter_map(Json::as_str).map(str::to_owned));
     }
     // Nothing connects to a host by its name alone, and the operator's own certificate need not have that.
-    let mut names: BTreeSet<String> = certificate_name(host).filter(|_| line.own.is_none()).into_iter().collect();
+    let known_as = [host].into_iter().chain(draft.host.ssh.host.as_deref()).filter(|_| line.own.is_none());
+    let mut names: BTreeSet<String> = known_as.filter_map(certificate_name).collect();
     for name in written.iter().filter(|name| !name.is_empty()) {
         if let Some(name) = certificate_name(name) {
             names.insert(name);

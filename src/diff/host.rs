@@ -114,7 +114,8 @@ fn link(wanted: &Instance, observed: &HostObservation) -> Option<String> {
     (linked != Some(data)).then(|| format!("{} -> {data}", adopts.link))
 }
 
-/// The files that start everything at boot. A unit that may not be written is no difference; the plan warns of it.
+/// The files that start everything at boot, and keep needrestart away. A unit that may not be written is no difference; the
+/// plan warns of it.
 fn boot(host: &DesiredHost, observed: &HostObservation, changes: &mut Vec<Change>) {
     let digest = |text: &String| Digest::of(text.as_bytes());
     let mut compare = |path: String, from: Option<Digest>, to: Option<Digest>, same: bool| {
@@ -129,6 +130,10 @@ fn boot(host: &DesiredHost, observed: &HostObservation, changes: &mut Vec<Change
         let wanted = host.boot.as_ref().map(|boot| digest(&boot.unit));
         let is = init.units.get(&unit).copied();
         compare(format!("{UNIT_FOLDER}/{unit}"), is, wanted, init.enabled == wanted.is_some());
+        if init.has_needrestart {
+            let exemption = host.needrestart_exemption().map(|text| Digest::of(text.as_bytes()));
+            compare(host.needrestart_file(), init.exemption, exemption, true);
+        }
     }
 }
 

@@ -1,4 +1,4 @@
-//! Packages that instances or supervisord need and that `allow` lists, where the host lacks their programs.
+//! Packages that instances or their host need and that `allow` lists, where the host lacks their programs.
 //!
 //! A program that is there is used as it is, whatever package it is from. No package is ever removed.
 
@@ -15,7 +15,7 @@ pub(super) fn compare(host: &DesiredHost, instances: &[&Instance], observed: &Ho
     }
     let needs = instances.iter().flat_map(|one| one.requirements.iter());
     let mut packages: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
-    for (program, package) in given(needs.chain(host.supervisor_requirements())) {
+    for (program, package) in given(needs.chain(host.own_requirements())) {
         if observed.facts.commands.get(program) == Some(&false) {
             packages.entry(package.to_owned()).or_default().insert(program.to_owned());
         }

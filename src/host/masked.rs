@@ -3,10 +3,10 @@
 
 use super::{
     AwaitedWork, Claim, CommandProgress, Heartbeats, HookTime, Host, HostError, JobEnd, LockGuard, LogBatch, LogQuery,
-    LogReader, NO_HEARTBEATS, ObservationRequest, Op, ProcessState, ProcessWatch, Question, Services, SigningRequests,
-    SilenceRequest, ToolStreams, WantedJournals, WorkLeft,
+    LogReader, NO_HEARTBEATS, ObservationRequest, Op, PathTester, ProcessState, ProcessWatch, Question, Services,
+    SigningRequests, SilenceRequest, ToolStreams, WantedJournals, WorkLeft,
 };
-use crate::desired::{DesiredHost, DesiredJob, DesiredTool, HeartbeatFlow, HeartbeatSender, Instance};
+use crate::desired::{DesiredHost, DesiredJob, DesiredTool, HeartbeatFlow, HeartbeatSender, Instance, PortAddress};
 use crate::history::JournalText;
 use crate::inventory::{
     DiskUse, FoundProcess, HeartbeatArrivals, HeartbeatRange, HostObservation, ValueReading, Verdict, WrittenHeartbeat,
@@ -184,6 +184,11 @@ impl Host for MaskedHost {
     async fn command_progress(&self, prefix: &str, from: u64) -> Result<CommandProgress, HostError> {
         let progress = self.host.command_progress(prefix, from).await.map_err(|error| self.masker.error(error))?;
         Ok(CommandProgress { printed: self.masker.masked(progress.printed), ..progress })
+    }
+
+    /// Its answers have no text of the host.
+    async fn path_tester(&self, listen: &[PortAddress]) -> Result<Option<Box<dyn PathTester>>, HostError> {
+        self.host.path_tester(listen).await.map_err(|error| self.masker.error(error))
     }
 
     async fn lock(&self, prefix: &str, claim: &Claim) -> Result<Box<dyn LockGuard>, HostError> {

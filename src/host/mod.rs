@@ -10,6 +10,7 @@ mod hook_time;
 mod logs;
 mod masked;
 mod op;
+mod paths;
 mod silence;
 mod tls;
 mod tool;
@@ -21,12 +22,13 @@ pub use hook_time::HookTime;
 pub use logs::{LogBatch, LogEntry, LogQuery, LogReader, LogStart};
 pub use masked::{MaskedHost, MaskedServices, Masker};
 pub use op::Op;
+pub use paths::{ConnectAttempt, ConnectEnd, PathTester, TesterGreeting};
 pub use silence::SilenceRequest;
 pub use tls::{SigningRequests, TlsWork};
 pub use tool::{ToolInput, ToolOutput, ToolStreams};
 pub use work::{AwaitedWork, WorkLeft, WorkPieces};
 
-use crate::desired::{DesiredHost, DesiredJob, DesiredTool, Instance};
+use crate::desired::{DesiredHost, DesiredJob, DesiredTool, Instance, PortAddress};
 use crate::history::JournalText;
 use crate::inventory::{DiskUse, FoundProcess, HostObservation, ValueReading, Verdict};
 use crate::model::{BackupStage, Digest, HostName, InstanceId, Name, RoleId, ServiceName, Version};
@@ -106,6 +108,9 @@ pub trait Host: Send + Sync {
     async fn disk_use(&self, folders: &[&str]) -> Result<Vec<Option<DiskUse>>, HostError>;
     /// The state of the command of a maintenance, and what it has printed from this byte on.
     async fn command_progress(&self, prefix: &str, from: u64) -> Result<CommandProgress, HostError>;
+    /// Starts a program that tries paths of the network, and listens on those of these ports that are free. `None` if the
+    /// host has no Python for it.
+    async fn path_tester(&self, listen: &[PortAddress]) -> Result<Option<Box<dyn PathTester>>, HostError>;
     /// Takes the host's lock, held until the guard is dropped or this program ends.
     async fn lock(&self, prefix: &str, claim: &Claim) -> Result<Box<dyn LockGuard>, HostError>;
 }

@@ -2,8 +2,9 @@
 
 use super::answer::{BadAnswer, Section};
 use super::disks::{DataCopy, DiskFacts};
+use super::names::HostAddresses;
 use crate::desired::{DesiredHost, Instance, Software};
-use crate::model::{Contents, Name, RequirementKind, Version, sh_quote};
+use crate::model::{Contents, Name, RequirementKind, TransportKind, Version, sh_quote};
 use core::net::IpAddr;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -49,6 +50,25 @@ pub struct HostFacts {
     /// Whether the host has a package manager that we support; absent if no needed program has a package.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub installs: Option<bool>,
+    /// The program of that package manager.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub installer: Option<String>,
+    /// The version of each needed interpreter of Python, by path; `None` if it tells none. They are looked up only if an
+    /// instance does not run its declared generation.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub pythons: BTreeMap<String, Option<Version>>,
+    /// The path of its newest interpreter from 3.8 on, which is looked up with them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub newest_python: Option<String>,
+    /// What its declared address means there, if that is a name.
+    #[serde(default, skip_serializing_if = "HostAddresses::is_empty")]
+    pub addresses: HostAddresses,
+    /// Its time in seconds since 1970, until [`HostFacts::compare_clock`] takes it.
+    #[serde(skip)]
+    pub clock: Option<u64>,
+    /// The seconds that its clock is ahead of the controller's; absent for a few seconds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub clock_ahead: Option<i64>,
     /// Whether the user of the services may open raw sockets.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub raw_sockets: Option<bool>,
@@ -87,6 +107,12 @@ impl HostFacts {
     pub fn is_empty(&self) -> bool {
         *self == Self::default()
     }
+
+    /// Compares the host's time with the controller's at the begin and the end of the observation.
+    pub fn compare_clock(&mut self, began: u64, ended: u64) {
+        let ahead = self.clock.take().and_then(|time| time.checked_signed_diff(time.max(began).min(ended)));
+        self.clock_ahead = ahead.filter(|seconds| seconds.unsigned_abs() >= CLOCKS_AGREE_WITHIN);
+    }
 }
 
 /// The C library of a host.
@@ -98,6 +124,9 @@ pub enum CLibrary {
     /// musl, without a loader for programs that need glibc.
     Musl,
 }
+
+/// Seconds by which clocks that agree may differ. Observations of such hosts are equal.
+const CLOCKS_AGREE_WITHIN: u64 = 5;
 
 /// The bit of `CAP_NET_RAW` in a set of capabilities.
 const NET_RAW: u32 = 13;
@@ -137,11 +166,16 @@ fn disks(host: &DesiredHost, instance: &Instance) -> String {
 /// All calls. They run also when the prefix does not exist yet.
 pub(super) fn calls(host: &DesiredHost, instances: &[Arc<Instance>]) -> String {
     let mut kinds: BTreeSet<&RequirementKind> = BTreeSet::new();
-    for needs in instances.iter().map(|instance| &instance.requirements[..]).chain([host.supervisor_requirements()]) {
-        kinds.extend(needs.iter().map(|need| &need.kind));
-    }
-    let mut calls = String::from("say '[needs]'\nneed_processor\n");
+    let of_instances = instances.iter().flat_map(|instance| instance.requirements.iter());
+    kinds.extend(of_instances.chain(host.own_requirements()).map(|need| &need.kind));
+    let mut calls = String::from("say '[needs]'\nneed_processor\n") + &pythons(host, &kinds, instances);
     let mut call = |words: &[&str]| calls.push_str(&line(words));
+    if host.transport == TransportKind::Ssh {
+        call(&["need_clock"]);
+        if host.address.parse::<IpAddr>().is_err() {
+            call(&["need_own_name", &host.address]);
+        }
+    }
     if host.software.values().any(|software| may_need_glibc(software)) {
         call(&["need_c_library"]);
     }
@@ -157,7 +191,7 @@ pub(super) fn calls(host: &DesiredHost, instances: &[Arc<Instance>]) -> String {
     }
     for kind in kinds {
         match kind {
-            RequirementKind::Sysctl { .. } | RequirementKind::Command { .. } => {}
+            RequirementKind::Sysctl { .. } | RequirementKind::Command { .. } | RequirementKind::Python { .. } => {}
             RequirementKind::OpenFiles(_) => call(&["need_openfiles"]),
             RequirementKind::LockedMemory => call(&["need_lockedmemory"]),
             RequirementKind::NoSwap => call(&["need_swap"]),
@@ -185,6 +219,21 @@ pub(super) fn calls(host: &DesiredHost, instances: &[Arc<Instance>]) -> String {
         calls.push_str("need_listening\n");
     }
     calls
+}
+
+/// The calls for the versions of Python. A host on which nothing will start is spared these processes,
+/// unless the cluster names an interpreter: a wrong one would show only at the next boot.
+fn pythons(host: &DesiredHost, kinds: &BTreeSet<&RequirementKind>, instances: &[Arc<Instance>]) -> String {
+    let paths =
+        kinds.iter().filter_map(|kind| if let RequirementKind::Python { path, .. } = kind { Some(path) } else { None });
+    let calls: BTreeSet<String> = paths.map(|path| line(&["need_python", path])).collect();
+    if calls.is_empty() || host.python.is_some() {
+        return String::from_iter(calls);
+    }
+    let generations = instances.iter().flat_map(|one| [one.id.role.to_string(), one.content_generation.to_string()]);
+    let words: Vec<String> = ["all_current".to_owned()].into_iter().chain(generations).collect();
+    let all_current = line(&words.iter().map(String::as_str).collect::<Vec<_>>());
+    format!("if [ -z \"$lives\" ] || ! {all_current}then\n{}fi\n", String::from_iter(calls))
 }
 
 /// Whether software has native code, or the lock does not say.
@@ -260,7 +309,14 @@ pub(super) fn facts(section: &Section<'_>) -> Result<(HostFacts, FoundIn), BadAn
             "openfiles" => facts.open_files = value.parse().ok(),
             "lockedmemory" if value == "unlimited" => facts.locked_memory = Some(true),
             "lockedmemory" => facts.locked_memory = value.parse::<u64>().ok().map(|_| false),
-            "installer" => facts.installs = Some(value == "yes"),
+            "installer" if value == "no" => facts.installs = Some(false),
+            "installer" => (facts.installs, facts.installer) = (Some(true), Some(super::printable(value, 20))),
+            "python" if name == "none" => _ = facts.pythons.insert(rest.to_owned(), None),
+            "python" => facts.pythons.extend(Version::parse(name).ok().map(|version| (rest.to_owned(), Some(version)))),
+            "newest-python" => facts.newest_python = Some(super::printable(value, 40)),
+            "name" => facts.addresses.take_name(value),
+            "addresses" => facts.addresses.take_own(value),
+            "clock" => facts.clock = value.parse().ok(),
             "swap" => facts.swap = Some(value == "on"),
             "hugepages" => facts.huge_pages = Some(value.contains("[always]")),
             "program" => _ = facts.commands.insert(name.to_owned(), rest == "yes"),

@@ -7,6 +7,7 @@ mod disks;
 mod durations;
 mod extract;
 mod facts;
+mod first_look;
 mod folders;
 mod hand_started;
 mod heartbeats;
@@ -14,6 +15,8 @@ mod instances;
 mod job_reports;
 mod life;
 mod maintenance;
+mod names;
+mod network;
 mod old_unit;
 mod own_file;
 mod parse;
@@ -40,6 +43,7 @@ pub use disks::{DataCopy, DiskFacts};
 pub use durations::{Durations, Typical};
 pub use extract::{Extract, format_of};
 pub use facts::{CLibrary, HostFacts};
+pub use first_look::{FirstLook, first_look_request};
 pub use folders::{below, folders, folders_of, is_debris, scheduler, temporary_names};
 pub use hand_started::{FoundProcess, InstallationFiles, files_request, parse_seek, seek_request, version_in_paths};
 pub use heartbeats::{
@@ -48,6 +52,8 @@ pub use heartbeats::{
 pub use job_reports::{JobReport, JobReports, JobRunState, ScheduledRun, parse_job_report};
 pub use life::{life_request, parse_life};
 pub use maintenance::{MaintenanceRecord, MaintenanceStage, UnfinishedMaintenance};
+pub use names::{HostAddresses, is_only_local};
+pub use network::{FirewallKind, NetworkFault, NetworkReport};
 pub use old_unit::OldUnit;
 pub use own_file::{declared_folder, folder_in, single_settings, unfit};
 pub use parse::parse;
@@ -369,6 +375,12 @@ pub struct InitObservation {
     pub units: BTreeMap<String, Digest>,
     /// Whether the boot unit is enabled.
     pub enabled: bool,
+    /// Whether needrestart is installed.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_needrestart: bool,
+    /// sha256 of our file that keeps it from our units.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub exemption: Option<Digest>,
     /// sha256 of the boot script.
     pub script: Option<Digest>,
 }

@@ -67,12 +67,62 @@ need_hugepages() {
     { IFS= read -r value || :; } 2>/dev/null </sys/kernel/mm/transparent_hugepage/enabled && say "hugepages $value"
 }
 need_program() { if command -v "$1" >/dev/null 2>&1; then say "program $1 yes"; else say "program $1 no"; fi; }
-# need_installer: whether the host has a package manager that `install_packages` supports
+# need_installer: the package manager that `install_packages` would use
 need_installer() {
     for name in apt-get dnf yum apk; do
-        if command -v "$name" >/dev/null 2>&1; then say 'installer yes' && return 0; fi
+        if command -v "$name" >/dev/null 2>&1; then say "installer $name" && return 0; fi
     done
     say 'installer no'
+}
+need_clock() { told=$(date +%s 2>/dev/null) && say "clock $told"; }
+# need_python PATH: its version, and the newest interpreter that has its version in its name. Root must not run a program
+# that a user may have replaced.
+need_python() {
+    told=
+    if [ -f "$1" ] && [ -x "$1" ]; then
+        told=$(as_user 65534:65534 "$1" -V 2>&1 </dev/null)
+        # Nothing is known of a program that this user can't start: that of a service may be able to.
+        case $?:$told in 126:* | 127:* | *:setpriv:*) return 0 ;; esac
+    fi
+    # A wrapper may print warnings first.
+    told=${told##*"$nl"}
+    case $told in
+    *[!A-Za-z0-9.+\ ]* | 'Python '*' '*) say "python none $1" ;;
+    'Python '[0-9]*) say "python ${told#Python } $1" ;;
+    *) say "python none $1" ;;
+    esac
+    for minor in 16 15 14 13 12 11 10 9 8; do
+        for file in /usr/bin/python3.$minor /usr/local/bin/python3.$minor; do
+            [ ! -x "$file" ] || { say "newest-python $file" && return 0; }
+        done
+    done
+}
+# need_name NAME: the addresses that a name has on this host. Nothing is said if the resolver does not answer in time.
+need_name() {
+    told=$(timeout 5 getent ahosts -- "$1" 2>/dev/null)
+    case $? in 0 | 2) ;; *) return 0 ;; esac
+    addresses=
+    set -f
+    for word in $told; do
+        case $word in *[!0-9a-f.:]*) ;; *) addresses="$addresses $word" ;; esac
+    done
+    set +f
+    say "name $1$addresses"
+}
+# need_own_name NAME: the same for the host's own name. If other hosts can't use the result, also the addresses that they
+# may use: the one that SSH has come in at, which sudo hides, and those of the interfaces.
+need_own_name() {
+    addresses=unknown
+    need_name "$1"
+    case $addresses in '' | *' 127.0.'* | *' ::1'*) need_addresses ;; esac
+}
+need_addresses() {
+    set -f
+    # shellcheck disable=SC2086
+    set -- ${SSH_CONNECTION-}
+    set +f
+    told="${3-} $(hostname -I 2>/dev/null)"
+    case $told in *[!0-9a-f.:\ ]*) ;; *) say "addresses $told" ;; esac
 }
 need_capabilities() {
     while read -r key value; do [ "$key" = CapEff: ] && say "capabilities $value" && break; done </proc/self/status
@@ -96,6 +146,14 @@ need_room() {
 
 # all_run ROLE…
 all_run() { for role; do case " $lives " in *" $role "*) ;; *) return 1 ;; esac; done; }
+
+# all_current ROLE GENERATION…: whether each of these roles runs, and has this generation
+all_current() {
+    while [ $# -gt 0 ]; do
+        all_run "$1" && [ "conf/$1/current" -ef "conf/$1/$2" ] || return 1
+        shift 2
+    done
+}
 
 # need_to_start PREFIX USER ROLE…: if any of these roles does not run, facts that its start needs: the mount options of
 # the prefix, and the age of setpriv and systemd

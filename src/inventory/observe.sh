@@ -27,6 +27,7 @@ machine() {
     read -r up _ </proc/uptime && say "uptime ${up%.*}"
     systemd=
     [ -d /run/systemd/system ] && systemd=yes && say 'init systemd'
+    [ -n "$systemd" ] && [ -d /etc/needrestart/conf.d ] && say needrestart
     command -v ssh >/dev/null 2>&1 && say 'client ssh'
     [ -z "$1" ] || { user "$1" && say "user $found"; }
 }

@@ -99,6 +99,7 @@ fn add_supervisor_files(seen: &mut HostObservation, records: &HostRecords, host:
     seen.supervisor.config = digest(&below(host, &host.supervisord().config));
     seen.init.units = records.files.iter().filter_map(unit).collect();
     seen.init.script = digest(BOOT_SCRIPT);
+    seen.init.exemption = digest(&host.needrestart_file());
 }
 
 /// Adds the hand-started process of an instance, if its own process does not run.
@@ -146,6 +147,7 @@ pub(super) fn machine(
             "closed" => seen.closed = Some(printable(value, 200)),
             "client" => seen.ssh_client = value == "ssh",
             "init" => seen.init.systemd = value == "systemd",
+            "needrestart" => seen.init.has_needrestart = true,
             _ => return Err(section.garbage(line)),
         }
         missing.remove(key);

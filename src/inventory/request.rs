@@ -67,7 +67,8 @@ pub fn request(host: &DesiredHost, instances: &[Arc<Instance>], verify: bool) ->
     let starts = current.iter().map(String::as_str).chain(places.placed.iter().map(String::as_str));
     let units = instances.iter().map(|instance| instance.unit.clone()).chain([host.boot_unit()]);
     let units: Vec<String> = units.map(|unit| format!("{UNIT_FOLDER}/{unit}")).collect();
-    let starts = starts.chain(units.iter().map(String::as_str));
+    let exemption = host.needrestart_file();
+    let starts = starts.chain(units.iter().chain([&exemption]).map(String::as_str));
     let starts = ["--", &supervisor, BOOT_SCRIPT].into_iter().chain(starts);
     call(&["files"].into_iter().chain(folder_names).chain(starts).collect::<Vec<_>>())?;
     for ShownFile { path, sha256, role, account } in &places.shown {

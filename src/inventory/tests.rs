@@ -34,6 +34,8 @@ fn host() -> DesiredHost {
         boot: None,
         idle: false,
         carries_description: true,
+        python: None,
+        tools: Vec::new(),
     }
 }
 

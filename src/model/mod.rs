@@ -4,6 +4,7 @@
 //! passed on from here, so that a stage can use them without being able to import what reads files.
 
 mod bundle;
+pub mod fold;
 mod listing;
 mod quote;
 mod secret;

@@ -87,6 +87,7 @@ impl OwnCertificates {
                     findings.extend(key(&used, certificate));
                     findings.extend(algorithm(&used, certificate));
                     findings.extend(usage(&used, certificate, has_members));
+                    findings.extend(only_common_name(&used, certificate));
                     findings.extend(issuers(&used, &chain));
                     for name in used.ports.names.iter().filter(|name| !is_covered(&used, certificate, name)) {
                         let (names, instances) = (BTreeSet::new(), BTreeMap::new());
@@ -199,9 +200,11 @@ fn usage(used: &CertificateUse<'_>, certificate: &Certificate, has_members: bool
     let both_uses = "get one with extendedKeyUsage=serverAuth,clientAuth";
     if !used.ports.names.is_empty() && !certificate.usage.server {
         Some(finding("is not for servers: it lacks serverAuth", both_uses))
-    } else if !used.ports.probed_names.is_empty() && certificate.is_ca {
-        let help = "let a CA sign one for the service, or add -addext basicConstraints=CA:FALSE to `openssl req -x509`";
-        Some(finding("is that of a CA, which es_cluster does not accept from a server", help))
+    } else if !used.ports.probed_names.is_empty() && certificate.is_ca && !certificate.is_self_signed() {
+        Some(finding(
+            "is that of a CA, which es_cluster does not accept from a server",
+            "let it sign one for the service",
+        ))
     } else if certificate.usage.client {
         None
     } else if used.is_for_clients || used.ports.is_mutual == Some(true) {
@@ -214,20 +217,42 @@ fn usage(used: &CertificateUse<'_>, certificate: &Certificate, has_members: bool
     }
 }
 
-/// Most clients take the `CN` of a certificate without DNS names. Probes don't.
+/// Most clients take the `CN` of a certificate without DNS names. Probes do so only for one that is trusted itself.
 fn is_covered(used: &CertificateUse<'_>, certificate: &Certificate, name: &str) -> bool {
     let is_common_name = certificate.common_name.as_ref().is_some_and(|common| common.eq_ignore_ascii_case(name));
     let takes_common_name = certificate.dns_names.is_empty() && !used.ports.probed_names.contains(name);
-    certificate.is_for(name) || is_common_name && takes_common_name
+    certificate.is_for(name)
+        || is_common_name && takes_common_name
+        || is_trusted_by_common_name(used, certificate, name)
+}
+
+fn is_trusted_itself(used: &CertificateUse<'_>, certificate: &Certificate) -> bool {
+    certificate.is_self_signed()
+        && used.trusted.as_ref().is_some_and(|trusted| trusted.certificates.contains(certificate))
+}
+
+fn is_trusted_by_common_name(used: &CertificateUse<'_>, certificate: &Certificate, name: &str) -> bool {
+    is_trusted_itself(used, certificate) && certificate.has_only_common_name(name)
+}
+
+/// Programs in Go, such as the shipper, ignore the `CN`.
+fn only_common_name(used: &CertificateUse<'_>, certificate: &Certificate) -> Option<CertificateFinding> {
+    let name = used.ports.probed_names.iter().find(|name| is_trusted_by_common_name(used, certificate, name))?;
+    let message =
+        format!("the certificate in `{}` has {name} only as its CN, which many clients do not accept", used.path);
+    let help = format!("add -addext subjectAltName={} to `openssl req -x509`", alternative_name(name));
+    Some(CertificateFinding { is_warning: true, ..CertificateFinding::new("certificate-name", message, &help) })
+}
+
+fn alternative_name(name: &str) -> String {
+    format!("{}:{name}", if name.parse::<std::net::IpAddr>().is_ok() { "IP" } else { "DNS" })
 }
 
 fn names(path: &str, uncovered: &UncoveredNames<'_>) -> CertificateFinding {
     let has = uncovered.certificate.names();
     let has = if has.is_empty() { "it has no subjectAltName".to_owned() } else { format!("it names {}", listed(&has)) };
     let missing: Vec<String> = uncovered.names.iter().cloned().collect();
-    let entry =
-        |name: &String| format!("{}:{name}", if name.parse::<std::net::IpAddr>().is_ok() { "IP" } else { "DNS" });
-    let entries: Vec<String> = missing.iter().take(NAMED).map(entry).collect();
+    let entries: Vec<String> = missing.iter().take(NAMED).map(|name| alternative_name(name)).collect();
     let more = if missing.len() > NAMED { ",…" } else { "" };
     let help = format!("get one with subjectAltName={}{more}, or declare a name that it has", entries.join(","));
     let message = format!("the certificate in `{path}` is not valid for {}: {has}", listed(&missing));
@@ -253,9 +278,10 @@ fn issuers(used: &CertificateUse<'_>, chain: &[&Certificate]) -> Option<Certific
             ..CertificateFinding::new("certificate-chain", message, &help)
         });
     }
-    // These have their own finding.
-    let has_right_usage = chain.first().is_some_and(|first| first.usage.server && !first.is_ca);
-    let why = (is_probed && has_right_usage).then(|| why_rejected(chain, trusted.certificates))??;
+    let first = chain.first().filter(|first| is_probed && !is_trusted_itself(used, first))?;
+    // The others have their own finding.
+    let has_right_usage = first.usage.server && (!first.is_ca || first.is_self_signed());
+    let why = has_right_usage.then(|| why_rejected(chain, trusted.certificates))??;
     let message = format!("the certificate in `{path}` can't be verified with {cas}: {why}");
     Some(CertificateFinding::new(
         "certificate-chain",
@@ -284,6 +310,9 @@ fn why_rejected(chain: &[&Certificate], trusted: &[Certificate]) -> Option<Strin
         CertificateError::UnsupportedSignatureAlgorithmContext { .. }
         | CertificateError::UnsupportedSignatureAlgorithmForPublicKeyContext { .. } => {
             "es_cluster does not accept the algorithm of a signature in it, such as SHA-1".to_owned()
+        }
+        CertificateError::Other(other) if other.to_string().contains("CaUsedAsEndEntity") => {
+            "it is self-signed, and another certificate with the same subject is trusted".to_owned()
         }
         CertificateError::Other(other) if other.to_string().contains("UnsupportedCertVersion") => {
             "it has version 1 of X.509, which has no extensions".to_owned()

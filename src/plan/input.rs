@@ -34,6 +34,15 @@ impl<'a> PlanInput<'a> {
     pub(super) fn selects(&self, instance: &Instance) -> bool {
         self.options.selects(&instance.id, &instance.service)
     }
+
+    /// Whether an instance has never been healthy, or gets other ports.
+    pub(super) fn has_new_ports(&self, id: &InstanceId) -> bool {
+        let has_been_healthy =
+            |seen: &InstanceObservation| seen.current.is_some() && (!seen.on_trial || seen.previous.is_some());
+        let (declared, running) = (self.platform.declared.get(id), self.platform.running_elsewhere.get(id));
+        let gets_other_ports = declared.zip(running).is_some_and(|(declared, running)| declared.ports != running.ports);
+        declared.is_some() && (gets_other_ports || !self.instance(id).is_some_and(has_been_healthy))
+    }
 }
 
 /// What the command line says.
@@ -177,7 +186,7 @@ impl PlanOptions {
     }
 
     /// Whether a refusal is waived.
-    pub(super) fn waives(&self, refusal: &str) -> bool {
+    pub fn waives(&self, refusal: &str) -> bool {
         self.waivers.keys().any(|name| name.as_str() == refusal)
     }
 }

@@ -1,4 +1,4 @@
-//! Verifies the certificate of an instance with `tls`. It may be one that was observed on its host, although that is not as
+//! Verifies the certificate of an instance. With `tls` it may be one that was observed on its host, although that is not as
 //! declared: otherwise a wrong certificate could never be replaced with a canary. The observation came over the same
 //! authenticated connection as the tunnel does, and the handshake proves that the instance has the key.
 

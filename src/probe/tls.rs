@@ -1,8 +1,10 @@
 //! TLS over a tunnel. The certificate is always verified: against the CAs and for the name that the module declares.
-//! There is no option to skip that. An instance with `tls` may also present the very certificate that its host has.
+//! There is no option to skip that. An instance with `tls` may also present the very certificate that its host has, and any
+//! instance a self-signed one that is itself among the CAs.
 
 use super::answer::ProbeError;
 use super::known_certificates::KnownOrTrusted;
+use crate::certificates::Certificate;
 use crate::inventory::printable;
 use crate::model::{Digest, Hidden};
 use crate::remote::Stream;
@@ -14,7 +16,7 @@ use tokio_rustls::TlsConnector;
 use tokio_rustls::rustls::client::WebPkiServerVerifier;
 use tokio_rustls::rustls::crypto::ring;
 use tokio_rustls::rustls::pki_types::pem::PemObject as _;
-use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
+use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 use tokio_rustls::rustls::{AlertDescription, CertificateError, ClientConfig, Error as TlsError, RootCertStore};
 
 /// Most names of a certificate in a message.
@@ -62,16 +64,12 @@ impl TlsSetup {
         let builder = ClientConfig::builder_with_provider(Arc::clone(&provider))
             .with_safe_default_protocol_versions()
             .map_err(|why| wrong(why.to_string()))?;
-        let builder = match pem.known.clone() {
-            None => builder.with_root_certificates(roots),
-            Some(known) => {
-                let algorithms = provider.signature_verification_algorithms;
-                // Without a CA it can't be built.
-                let trusted = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), provider).build().ok();
-                let verifier = KnownOrTrusted { known, trusted, algorithms };
-                builder.dangerous().with_custom_certificate_verifier(Arc::new(verifier))
-            }
-        };
+        let known = pem.known.clone().into_iter().flatten().chain(self_signed_for(name, pem.ca)).collect();
+        let algorithms = provider.signature_verification_algorithms;
+        // Without a CA it can't be built.
+        let trusted = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), provider).build().ok();
+        let verifier = KnownOrTrusted { known, trusted, algorithms };
+        let builder = builder.dangerous().with_custom_certificate_verifier(Arc::new(verifier));
         let config = match pem.client {
             None => builder.with_no_client_auth(),
             Some((chain, key)) => {
@@ -142,7 +140,9 @@ impl TlsSetup {
                     )
                 }
                 CertificateError::Other(other) if other.to_string().contains("CaUsedAsEndEntity") => {
-                    "its certificate is that of a CA: let the CA sign one for the service".to_owned()
+                    format!(
+                        "its certificate is that of a CA: let a CA sign one for {name}, or add a self-signed one for {name} to `{ca}`"
+                    )
                 }
                 other => format!("its certificate is refused: {other}"),
             },
@@ -160,6 +160,16 @@ impl TlsSetup {
             other => format!("TLS: {other}"),
         }
     }
+}
+
+/// The self-signed certificates among these CAs that have a name, each with its end. `openssl req -x509` marks them as CAs,
+/// and rustls takes no CA for a server.
+fn self_signed_for(name: &str, cas: &str) -> impl Iterator<Item = (Digest, u64)> {
+    let now = UnixTime::now().as_secs();
+    let self_signed = Certificate::all_from_pem(cas).into_iter().flatten().filter(Certificate::is_self_signed);
+    let named =
+        self_signed.filter(move |one| one.is_valid_at(now) && (one.is_for(name) || one.has_only_common_name(name)));
+    named.map(|one| (one.digest, one.not_after))
 }
 
 /// The parser does not find a block behind a byte-order mark.

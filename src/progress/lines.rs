@@ -32,7 +32,7 @@ pub(super) fn lines(event: &Event) -> Vec<String> {
         EventKind::ActionEnded {
             subject, action: action @ (ActionKind::Command | ActionKind::Reboot), took, ..
         } => about(subject, format!("{action}: done in {}", short(*took))),
-        EventKind::StepEnded { step, subject: subject @ (EventSubject::Host(_) | EventSubject::Service(_)), took } => {
+        EventKind::StepEnded { step, subject, took } if !matches!(subject, EventSubject::Instance(_)) => {
             about(subject, format!("{}: done in {}", step.0, short(*took)))
         }
         EventKind::Waiting { subject, what, says, waited, limit, progress: Some(progress), .. } => about(
@@ -133,7 +133,13 @@ fn end(outcome: &ApplyOutcome) -> Vec<String> {
 pub fn failure(bundle: &FailureReport, progress: &str) -> Vec<String> {
     let action = bundle.action.as_ref().map_or_else(String::new, |action| format!(", {action}"));
     let mut lines = vec![String::new(), format!("failed: {} ({}{action}), {progress}", bundle.subject, bundle.step.0)];
-    lines.push(format!("  why: {}", printable(&bundle.why, TEXT)));
+    if bundle.network.first().is_none_or(|fault| fault.message != bundle.why) {
+        lines.push(format!("  why: {}", printable(&bundle.why, TEXT)));
+    }
+    if !bundle.network.is_empty() {
+        lines.push("  cause:".to_owned());
+        lines.extend(crate::render::network_faults(&bundle.network).iter().map(|line| format!("    {line}")));
+    }
     if let Some(answer) = bundle.answer.as_ref().filter(|answer| !answer.is_empty() && !bundle.why.contains(*answer)) {
         lines.push(format!("  last answer: {}", printable(answer, TEXT)));
     }
@@ -224,6 +230,7 @@ mod tests {
     fn a_failure_says_why_what_the_log_says_and_what_to_type() {
         let instance = InstanceId::new(RoleId::new("db").expect("name"), HostName::new("node1").expect("name"));
         let bundle = FailureReport {
+            network: Vec::new(),
             step: StepId("canary db".into()),
             subject: EventSubject::Instance(instance),
             action: Some(crate::plan::ActionKind::AwaitReady),

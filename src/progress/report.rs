@@ -34,7 +34,7 @@ impl RunReport {
                 }
             }
             EventKind::StepEnded { step, subject, took } => match subject {
-                EventSubject::Service(_) => self.passed(step.0.clone(), *took),
+                EventSubject::Service(_) | EventSubject::Network {} => self.passed(step.0.clone(), *took),
                 EventSubject::Host(host) => *self.done.entry(host.clone()).or_default() += *took,
                 EventSubject::Instance(id) => *self.done.entry(id.host.clone()).or_default() += *took,
             },
@@ -57,7 +57,7 @@ impl RunReport {
         match &bundle.subject {
             EventSubject::Host(host) => _ = self.failed.insert(host.clone()),
             EventSubject::Instance(id) => _ = self.failed.insert(id.host.clone()),
-            EventSubject::Service(_) => {}
+            EventSubject::Service(_) | EventSubject::Network {} => {}
         }
     }
 

@@ -413,3 +413,22 @@ purge() {
     erase "run/$role.parts"
     settle data
 }
+
+# keep_file FILE: writes standard input to a file outside the prefix; removes the file if the input is empty
+keep_file() {
+    folder=${1%/*}
+    aside="$folder/.tmp-${1##*/}"
+    rm -f -- "$aside"
+    mkdir -p -- "$folder"
+    # `set -C` does not write through a link at this path.
+    (set -C && cat >"$aside")
+    whole "$aside"
+    chmod 644 "$aside"
+    if [ -s "$aside" ]; then
+        settle "$aside"
+        mv -f -- "$aside" "$1"
+    else
+        rm -f -- "$aside" "$1"
+    fi
+    settle "$folder"
+}

@@ -52,6 +52,7 @@ impl<T: Transport> RemoteHost<T> {
             .add("drop_boot", [host.boot_unit().as_str()])
             .add("drop_units", [host.units.as_str()])
             .add("drop_settings", [host.kernel_file().as_str()])
+            .add("drop_settings", [host.needrestart_file().as_str()])
             .add("destroy", [purge, own, &roles].into_iter().chain(folders.iter().map(String::as_str)));
         // After a lost connection the removal may have ended already.
         let functions = format!("{DESTROY}[ -d {} ] || exit 0\n", sh_quote(&host.prefix));

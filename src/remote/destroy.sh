@@ -15,7 +15,7 @@ drop_units() {
     for unit in "$units/$1:"*.service; do remove_unit "${unit##*/}"; done
 }
 
-# drop_settings FILE: removes our kernel settings for the next boot
+# drop_settings FILE: removes one of our files among the settings of the system
 drop_settings() { ! is_root || erase "$1"; }
 
 # read_claim: sets $claim to that of the run that has the lock

@@ -3,21 +3,7 @@
 # keep_settings FILE: writes standard input to the file; removes the file if the input is empty
 keep_settings() {
     is_root || die "only root can change kernel settings, and es_cluster runs as $(id -un)"
-    folder=${1%/*}
-    aside="$folder/.tmp-${1##*/}"
-    rm -f -- "$aside"
-    mkdir -p -- "$folder"
-    # `set -C` does not write through a link at this path.
-    (set -C && cat >"$aside")
-    whole "$aside"
-    chmod 644 "$aside"
-    if [ -s "$aside" ]; then
-        settle "$aside"
-        mv -f -- "$aside" "$1"
-    else
-        rm -f -- "$aside" "$1"
-    fi
-    settle "$folder"
+    keep_file "$1"
 }
 
 # set_kernel FILE VALUE: sets a value and reads it again, because some kernels accept a write and ignore it

@@ -3,18 +3,18 @@
 use super::calls::{Calls, prefix_of};
 use super::resident::Resident;
 use super::{BundleSource, Courier, Endpoint, Output, Script, ScriptLimits, Transport, TransportError};
-use crate::desired::{DesiredHost, DesiredJob, DesiredTool, Instance};
+use crate::desired::{DesiredHost, DesiredJob, DesiredTool, Instance, PortAddress};
 use crate::history::JournalText;
 use crate::host::{
     Claim, CommandProgress, FailureKind, Host, HostError, JobEnd, LockGuard, LogQuery, LogReader, ObservationRequest,
-    Op, ProcessState, ProcessWatch, SigningRequests, ToolStreams, WantedJournals,
+    Op, PathTester, ProcessState, ProcessWatch, SigningRequests, ToolStreams, WantedJournals,
 };
 use crate::inventory::{ANSWER_LIMIT, DiskUse, FoundProcess, HostObservation, parse, parse_seek, printable, request};
 use crate::model::{HostName, RoleId, script_with_functions, sh_quote};
 use crate::supervisor::{DialSocket, SocketStream, SupervisorError};
 use async_trait::async_trait;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
-use std::time::Duration;
+use std::time::{Duration, UNIX_EPOCH};
 
 /// Longest observation. It usually takes less than a second; a host under load may need more.
 const OBSERVE_WITHIN: Duration = Duration::from_secs(30);
@@ -39,6 +39,8 @@ pub struct RemoteHost<T> {
     pub(super) transport: Arc<T>,
     pub(super) bundles: Arc<dyn BundleSource>,
     pub(super) courier: Arc<Courier>,
+    /// The interpreter that our own programs try first.
+    pub(super) python: Option<String>,
     /// The supervisor's socket from the last request that had a [`DesiredHost`]: [`Host::life`] gets none.
     socket: Mutex<Option<String>>,
     /// The resident shell, which belongs to the guard of the host's lock.
@@ -48,7 +50,14 @@ pub struct RemoteHost<T> {
 impl<T: Transport> RemoteHost<T> {
     /// A host behind this transport, which probes may share.
     pub fn new(name: HostName, transport: Arc<T>, bundles: Arc<dyn BundleSource>) -> Self {
-        Self { name, transport, bundles, courier: Arc::default(), socket: Mutex::new(None), resident: Mutex::default() }
+        let (courier, python, socket, resident) = Default::default();
+        Self { name, transport, bundles, courier, python, socket, resident }
+    }
+
+    /// Runs our own programs with this interpreter of Python, if the host has it.
+    #[must_use]
+    pub fn with_python(self, python: Option<String>) -> Self {
+        Self { python, ..self }
     }
 
     /// Lets other hosts send artifacts to this one.
@@ -184,11 +193,14 @@ impl<T: Transport> Host for RemoteHost<T> {
             .map_err(|error| self.error(FailureKind::Stop, error.to_string()))?;
         let time = if wanted.verify { VERIFY_WITHIN } else { OBSERVE_WITHIN };
         let limits = ScriptLimits { time, stdout: ANSWER_LIMIT };
+        let now = || UNIX_EPOCH.elapsed().map_or(0, |since| since.as_secs());
+        let began = now();
         let output = self.transport.exec(&Script::new(sh).repeatable(), limits).await;
         let output = output.map_err(|error| self.transport_error("looking at the host", &error))?;
-        let observation = parse(&output.stdout, &wanted.host, &wanted.instances).map_err(|error| {
+        let mut observation = parse(&output.stdout, &wanted.host, &wanted.instances).map_err(|error| {
             self.error(FailureKind::Stop, format!("looking at the host{}: {error}", last_words(&output)))
         })?;
+        observation.facts.compare_clock(began, now());
         self.courier.observed(&self.name, &observation);
         Ok(observation)
     }
@@ -289,6 +301,10 @@ impl<T: Transport> Host for RemoteHost<T> {
 
     async fn command_progress(&self, prefix: &str, from: u64) -> Result<CommandProgress, HostError> {
         self.follow_command(prefix, from).await
+    }
+
+    async fn path_tester(&self, listen: &[PortAddress]) -> Result<Option<Box<dyn PathTester>>, HostError> {
+        self.start_path_tester(listen).await
     }
 
     async fn lock(&self, prefix: &str, claim: &Claim) -> Result<Box<dyn LockGuard>, HostError> {

@@ -18,6 +18,7 @@ mod machine;
 mod maintenance;
 mod old_unit;
 mod packages;
+mod paths;
 mod processes;
 mod python;
 mod rate;

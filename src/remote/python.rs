@@ -3,6 +3,7 @@
 use super::machine::RemoteHost;
 use super::{Session, Transport};
 use crate::host::{FailureKind, HostError};
+use crate::model::sh_quote;
 use std::time::Duration;
 use tokio::io::{AsyncBufReadExt as _, AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _, BufReader};
 
@@ -12,7 +13,7 @@ const ANSWER_WITHIN: Duration = Duration::from_secs(30);
 /// Answers `python` or `none`, and runs the program whose length and text are on its input. The path may have a wrapper of a
 /// version manager first, which takes ten times as long to start.
 const START: &str = r#"unset TZ
-for python in /usr/bin/python3 python3 /usr/libexec/platform-python; do
+for python in "$declared" /usr/bin/python3 python3 /usr/libexec/platform-python; do
     "$python" -I -S -c 'import sys; sys.exit(sys.version_info < (3, 6))' 2>/dev/null </dev/null || continue
     echo python
     exec "$python" -I -S -B -c 'import sys; exec(sys.stdin.buffer.read(int(sys.stdin.buffer.readline())))'
@@ -34,7 +35,21 @@ impl<T: Transport> RemoteHost<T> {
         program: &str,
         request: &serde_json::Value,
     ) -> Result<PythonProgram, HostError> {
-        let session = self.transport.session(START).await;
+        let help = "install it; if it is not `python3`, write python \"PATH\" into `cluster`";
+        let missing =
+            || self.error(FailureKind::Stop, format!("{action}: this needs Python 3.8 or later; help: {help}"));
+        self.try_python(action, program, request).await?.ok_or_else(missing)
+    }
+
+    /// The same; `None` on a host without Python.
+    pub(super) async fn try_python(
+        &self,
+        action: &str,
+        program: &str,
+        request: &serde_json::Value,
+    ) -> Result<Option<PythonProgram>, HostError> {
+        let declared = sh_quote(self.python.as_deref().unwrap_or_default());
+        let session = self.transport.session(&format!("declared={declared}\n{START}")).await;
         let Session { stdin: mut input, stdout } = session.map_err(|error| self.transport_error(action, &error))?;
         let mut output = BufReader::new(stdout);
         let mut greeting = String::new();
@@ -43,12 +58,12 @@ impl<T: Transport> RemoteHost<T> {
         let failure = |kind, why: &str| self.error(kind, format!("{action}: {why}"));
         match greeting.trim_end() {
             "python" => {}
-            "none" => return Err(failure(FailureKind::Stop, "this needs Python 3.6 or later; help: install python3")),
+            "none" => return Ok(None),
             _ => return Err(failure(FailureKind::Unreachable, "no shell starts; help: `esplan status` says why")),
         }
         let text = format!("{}\n{program}{request}\n", program.len());
         input.write_all(text.as_bytes()).await.map_err(|_| failure(FailureKind::Unreachable, LOST))?;
-        Ok(PythonProgram { input, output })
+        Ok(Some(PythonProgram { input, output }))
     }
 }
 

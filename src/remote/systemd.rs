@@ -103,7 +103,15 @@ impl<T: Transport> RemoteHost<T> {
         if let Supervisor::Supervisord(own) = &host.supervisor {
             self.supervise_own(host, own).await?;
         }
+        self.exempt_units(host).await?;
         self.boots(host).await
+    }
+
+    /// Writes or removes the file that keeps needrestart from our units.
+    async fn exempt_units(&self, host: &DesiredHost) -> Result<(), HostError> {
+        let calls = Calls::one("exempt_units", [host.needrestart_file().as_str()]);
+        let stdin = host.needrestart_exemption().unwrap_or_default().into();
+        self.units("writing the settings of needrestart", &host.prefix, &calls, stdin, SHORT).await.map(|_| ())
     }
 
     /// Writes the boot script with its unit, or removes both.

@@ -62,6 +62,16 @@ drop_boot() {
     remove_unit "$1"
 }
 
+# exempt_units FILE: writes standard input to our file among the settings of needrestart, if the host has those. An empty
+# input removes the file.
+exempt_units() {
+    if [ ! -d /run/systemd/system ] || [ ! -d "${1%/*}" ] || ! is_root; then
+        cat >/dev/null
+        return 0
+    fi
+    keep_file "$1"
+}
+
 # entry ROLE: prints the supervisor that starts the role's current generation
 entry() { if has_unit "conf/$1/current"; then echo systemd; else echo supervisord; fi; }
 

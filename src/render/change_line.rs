@@ -77,7 +77,10 @@ pub(super) fn change_line<'a>(change: &Change, diffs: &Diffs<'a>) -> ChangeLine<
         }
         Change::UnwantedDescription { .. } => line('-', "the platform's description"),
         Change::Boot { host, path, from, to } => {
-            file_outside_prefix(&path.replace(host.as_str(), "*"), *from, *to, "starts everything at boot")
+            let is_exemption = path.starts_with(crate::desired::NEEDRESTART_FOLDER);
+            let purpose =
+                if is_exemption { "keeps updates from restarting services" } else { "starts everything at boot" };
+            file_outside_prefix(&path.replace(host.as_str(), "*"), *from, *to, purpose)
         }
         Change::Kernel { host, path, kept, keep, set } => {
             line('~', &kernel(&path.replace(host.as_str(), "*"), kept, keep, set))

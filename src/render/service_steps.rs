@@ -51,6 +51,7 @@ pub(super) fn group(step: &Step) -> Option<StepGroup<'_>> {
         | StepKind::Retire { .. }
         | StepKind::Provide { .. }
         | StepKind::Install { .. }
+        | StepKind::TryPaths { .. }
         | StepKind::BeginDestroy { .. }
         | StepKind::CancelDestroy { .. }
         | StepKind::Describe { .. }

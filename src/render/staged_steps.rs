@@ -15,6 +15,7 @@ pub(super) const fn is_staged(kind: &StepKind) -> bool {
         | StepKind::Certify { .. }
         | StepKind::Supervise { .. }
         | StepKind::Install { .. }
+        | StepKind::TryPaths { .. }
         | StepKind::Provide { .. }
         | StepKind::Describe { .. }
         | StepKind::Barrier
@@ -38,6 +39,7 @@ pub(super) const fn is_staged(kind: &StepKind) -> bool {
 #[derive(Default)]
 struct StagedSteps<'a> {
     install: BTreeMap<String, Vec<&'a HostName>>,
+    try_paths: Vec<&'a HostName>,
     prepare: Vec<&'a HostName>,
     unpack: BTreeMap<&'a str, Vec<&'a HostName>>,
     write: Vec<&'a InstanceId>,
@@ -70,6 +72,7 @@ impl<'a> StagedSteps<'a> {
                 let packages: Vec<&str> = packages.keys().map(String::as_str).collect();
                 self.install.entry(packages.join(", ")).or_default().push(host);
             }
+            StepKind::TryPaths { instances } => self.try_paths.extend(instances.iter().map(|id| &id.host)),
             StepKind::Assemble { host, folder } => self.unpack.entry(folder).or_default().push(host),
             StepKind::Render { instance, .. } => self.write.push(instance),
             StepKind::Certify { instance, source, .. } => self.certify.entry(*source).or_default().push(instance),
@@ -81,6 +84,9 @@ impl<'a> StagedSteps<'a> {
         let on_hosts = |what: &str, hosts: Vec<&HostName>| format!("{what} on {}", fold::hosts(hosts));
         let mut lines = Vec::new();
         lines.extend(self.install.into_iter().map(|(packages, hosts)| on_hosts(&format!("install {packages}"), hosts)));
+        if !self.try_paths.is_empty() {
+            lines.push(format!("try the network paths of {}", fold::hosts(self.try_paths)));
+        }
         if !self.prepare.is_empty() {
             lines.push(format!("prepare {}", fold::hosts(self.prepare)));
         }

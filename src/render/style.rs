@@ -42,11 +42,11 @@ impl Style {
 }
 
 /// Breaks text at blanks into lines of at most `width` columns. `first` columns of the first line are used already; the
-/// others are indented by `indent`. Long words are not broken.
+/// others are indented by `indent`. Long words are not broken, nor is text in backticks, which people paste.
 pub(super) fn wrapped(text: &str, first: usize, indent: usize, width: usize) -> String {
     let mut result = String::new();
     let mut column = first;
-    for (index, word) in text.split(' ').enumerate() {
+    for (index, word) in unbreakable(text).enumerate() {
         let length = word.chars().count();
         if index > 0 && column + 1 + length > width && column > indent {
             result.push('\n');
@@ -60,4 +60,14 @@ pub(super) fn wrapped(text: &str, first: usize, indent: usize, width: usize) -> 
         column += length;
     }
     result
+}
+
+/// The text between the blanks outside backticks.
+fn unbreakable(text: &str) -> impl Iterator<Item = &str> {
+    let has_pairs = text.matches('`').count().is_multiple_of(2);
+    let mut is_quoted = false;
+    text.split(move |character| {
+        is_quoted ^= has_pairs && character == '`';
+        character == ' ' && !is_quoted
+    })
 }

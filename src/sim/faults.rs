@@ -1,5 +1,7 @@
 //! The faults that tests inject.
 
+use crate::desired::PortAddress;
+use crate::host::ConnectEnd;
 use crate::model::{Digest, HostName, InstanceId, Name};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -19,6 +21,8 @@ pub struct Faults {
     pub flaky: usize,
     /// Hosts that can't be reached after this time.
     pub unreachable: BTreeMap<HostName, Duration>,
+    /// The ports that a host can't connect to, and how its attempts end.
+    pub closed_paths: BTreeMap<(HostName, PortAddress), ConnectEnd>,
     /// Instances whose process does not end when it is stopped.
     pub stuck: BTreeSet<InstanceId>,
     /// Hosts that get a corrupt artifact.

@@ -2,13 +2,14 @@
 
 use super::faults::{FaultTime, GenerationFault, ReadTarget};
 use super::machine::SimMachine;
+use super::paths::SimTester;
 use super::trace::Effect;
 use super::{SimCluster, observe};
-use crate::desired::{DesiredHost, DesiredJob, DesiredTool, Instance};
+use crate::desired::{DesiredHost, DesiredJob, DesiredTool, Instance, PortAddress};
 use crate::history::JournalText;
 use crate::host::{
     Claim, CommandProgress, FailureKind, Host, HostError, JobEnd, LockGuard, LogQuery, LogReader, ObservationRequest,
-    Op, ProcessState, ProcessWatch, SigningRequests, ToolStreams, WantedJournals,
+    Op, PathTester, ProcessState, ProcessWatch, SigningRequests, TesterGreeting, ToolStreams, WantedJournals,
 };
 use crate::inventory::{DiskUse, FoundProcess, HostObservation};
 use crate::model::{HostName, RoleId};
@@ -167,6 +168,13 @@ impl Host for SimHost {
         self.read_begins().await?;
         self.reachable()?;
         Ok(self.follow_command(from))
+    }
+
+    async fn path_tester(&self, _: &[PortAddress]) -> Result<Option<Box<dyn PathTester>>, HostError> {
+        self.read_begins().await?;
+        self.reachable()?;
+        let (host, cluster) = (self.name.clone(), self.cluster.clone());
+        Ok(Some(Box::new(SimTester { host, cluster, greeting: TesterGreeting::default() })))
     }
 
     async fn lock(&self, _prefix: &str, claim: &Claim) -> Result<Box<dyn LockGuard>, HostError> {

@@ -17,6 +17,7 @@ mod machine;
 mod maintenance;
 mod observe;
 mod old_unit;
+mod paths;
 mod placement;
 mod reads;
 mod services;

@@ -81,6 +81,7 @@ fn init(machine: &SimMachine) -> InitObservation {
         units: units.chain(boot.map(|(name, _, unit)| (name.clone(), *unit))).collect(),
         enabled: boot.is_some(),
         script: boot.map(|(_, script, _)| *script),
+        ..InitObservation::default()
     }
 }
 

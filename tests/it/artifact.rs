@@ -90,6 +90,7 @@ impl Controller {
             vendor: &vendor,
             clients: &Clients::default(),
             downloads: &Downloads::default(),
+            fails_early: false,
         };
         lock(&self.cache, &request, &|_| ()).await
     }

@@ -160,7 +160,9 @@ fn commands(text: &str) -> Vec<String> {
         }
     }
     let ours = |command: &String| command.starts_with("esplan ") || command.starts_with("esapply ");
-    let bare = |command: String| command.trim().split(" > ").next().unwrap_or_default().replace('\n', " ");
+    let bare = |command: String| {
+        command.trim().replace(" | ", " > ").split(" > ").next().unwrap_or_default().replace('\n', " ")
+    };
     commands.into_iter().map(bare).filter(ours).collect()
 }
 

@@ -75,6 +75,7 @@ mod modules;
 #[cfg(feature = "mutants")]
 mod mutants;
 mod needs;
+mod network;
 mod objections;
 mod old_units;
 mod open_ports;

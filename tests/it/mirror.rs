@@ -231,7 +231,7 @@ impl DownloadingController {
     ) -> Result<Lock, String> {
         let vendor = &[self.folder.path().join("install")];
         let (cluster, modules, clients) = (&loaded.cluster, &loaded.modules, &self.clients);
-        let request = LockRequest { cluster, modules, existing, vendor, clients, downloads };
+        let request = LockRequest { cluster, modules, existing, vendor, clients, downloads, fails_early: false };
         lock(&self.cache, &request, &|_| ()).await.map_err(|error| error.to_string())
     }
 

@@ -21,6 +21,11 @@ pub fn esplan(folder: &Path, args: &[&str]) -> Did {
 }
 
 pub fn esplan_with(folder: &Path, args: &[&str], path: OsString) -> Did {
+    if args.contains(&"--hosts") {
+        // `init` looks at its hosts, and those of these tests are made up.
+        fs::create_dir_all(folder.join(".ssh")).expect("a folder");
+        fs::write(folder.join(".ssh/config"), "ProxyCommand /bin/false\n").expect("written");
+    }
     let output = Command::new(env!("CARGO_BIN_EXE_esplan"))
         .args(args)
         .current_dir(folder)
@@ -171,6 +176,8 @@ fn a_first_platform_is_valid_and_overwrites_no_file() {
     let formatted = esplan(folder.path(), &["fmt", "--check"]);
     assert_eq!(formatted.code, 0, "{formatted:?}");
     let text = fs::read_to_string(folder.path().join("cluster.kdl")).expect("there");
+    assert!(text.contains("boot=#true") && text.contains("\"command.tar\""), "{text}");
+    assert!(did.stderr.contains("init could not look at alpha, beta, node3"), "{did:?}");
     assert_eq!(esplan_with(folder.path(), &services, no_clients.clone()).code, 1);
     assert_eq!(fs::read_to_string(folder.path().join("cluster.kdl")).expect("there"), text);
     let misspelt = ["--file", "other.kdl", "init", "--sandbox", "--with", "kafca"];

@@ -49,7 +49,10 @@ impl Workplace {
     /// The entries of a folder, without the cache of software.
     fn names(&self, folder: &str) -> BTreeSet<String> {
         let entries = fs::read_dir(self.0.path().join(folder)).expect(folder).flatten();
-        entries.map(|entry| entry.file_name().to_string_lossy().into_owned()).filter(|name| name != ".cache").collect()
+        entries
+            .map(|entry| entry.file_name().to_string_lossy().into_owned())
+            .filter(|name| name != ".cache" && name != ".ssh")
+            .collect()
     }
 
     fn read(&self, path: &str) -> String {
@@ -175,7 +178,9 @@ fn the_flow_of_logs_gets_a_search_service_with_pipelines_and_says_how_to_get_the
     place.download("opensearch-min-2.19.4-linux-x64.tar.gz", "opensearch-2.19.4");
     put_plugin(place.0.path(), "opensearch-security-2.19.4.0.zip");
     let init = ["init", "--secure", "--sandbox", "--with", "logs"];
-    place.refuses(&init, &["otelcol-contrib_0.165.0_linux_", "fixtures/collector/build", "nothing was written"]);
+    let help = "put otelcol-contrib_0.165.0_linux_amd64.tar.gz into the folder `install`";
+    place.refuses(&init, &[help, "fixtures/collector/build", "nothing was written"]);
+    assert!(!place.esplan(&init).stderr.contains("kafka 4.4.0"), "nothing else is fetched first");
 
     place.download("otelcol-contrib_0.165.0_linux_amd64.tar.gz", "otelcol-contrib");
     let printed = place.succeeds(&init);

@@ -39,6 +39,7 @@ fn locked(cache: &Cache, loaded: &Loaded, vendor: &[PathBuf], existing: Option<&
         vendor,
         clients: &clients,
         downloads: &downloads,
+        fails_early: false,
     };
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().expect("a runtime");
     let _fetching = shared::fetching();

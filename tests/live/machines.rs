@@ -20,7 +20,7 @@ roles { redis on="node[1-2]"; }
 pub struct Machines {
     /// The folder of the lab.
     pub folder: PathBuf,
-    /// `127.M.0`: the addresses are `127.M.0.1` and so on.
+    /// `127.M.0`, or with systemd `127.M.1`: the addresses are `127.M.0.1` and so on.
     pub network: String,
     user: String,
 }
@@ -36,6 +36,14 @@ impl Machines {
         let prerequisites = Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/lab/prerequisites");
         assert!(Command::new(prerequisites).arg("arm").status().expect("prerequisites").success());
         Self::with_options(2, "root", &["--opt-size", "none", "--arm", "1"])
+    }
+
+    /// Brings up hosts that boot with systemd, and are reached as root.
+    pub fn with_systemd(count: u8) -> Self {
+        let options = ["--opt-size", "none", "--systemd", &count.to_string(), "--systemd-name", "node"];
+        let mut machines = Self::with_options(0, "root", &options);
+        machines.network = format!("{}1", machines.network.strip_suffix('0').expect("127.M.0"));
+        machines
     }
 
     fn with_options(count: u8, user: &str, options: &[&str]) -> Self {

@@ -78,6 +78,7 @@ mod pipeline;
 mod platform;
 mod positions;
 mod read_back;
+mod real_hosts;
 mod recover;
 mod reference;
 mod reindex;

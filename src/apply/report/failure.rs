@@ -1,6 +1,7 @@
 //! The report of a failed step.
 
 use super::EventSubject;
+use crate::inventory::NetworkFault;
 use crate::plan::{ActionKind, StepId};
 use serde::Serialize;
 
@@ -15,6 +16,9 @@ pub struct FailureReport {
     pub action: Option<ActionKind>,
     /// Why, in one line.
     pub why: String,
+    /// The paths of the network that explain it.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub network: Vec<NetworkFault>,
     /// What the gate answered last.
     pub answer: Option<String>,
     /// Whether the process runs.

@@ -1,6 +1,7 @@
 //! Failures inside a step. The run decides by their cause, never by their text.
 
 use crate::host::{FailureKind, HostError};
+use crate::inventory::NetworkFault;
 use crate::model::HostName;
 use crate::plan::ActionKind;
 
@@ -50,6 +51,8 @@ pub(crate) enum Cause {
     Signing,
     /// No instance could be found that leads the service.
     Leader,
+    /// Paths of the network are closed, or could not be tried.
+    Network(Vec<NetworkFault>),
     /// A lock was lost.
     LockLost,
     /// The host has changed since the plan was made.

@@ -15,6 +15,8 @@ pub enum EventSubject {
     Instance(InstanceId),
     /// A service.
     Service(ServiceName),
+    /// The paths between the hosts. In JSON it is an object, like the others.
+    Network {},
 }
 
 impl EventSubject {
@@ -23,6 +25,7 @@ impl EventSubject {
         match &step.kind {
             StepKind::PickNext { candidates, .. } => candidates.first().map(|roll| Self::Service(roll.service.clone())),
             StepKind::Undo { service, on_trial: true, .. } => Some(Self::Service(service.clone())),
+            StepKind::TryPaths { .. } => Some(Self::Network {}),
             kind => {
                 let instance = kind.instances().pop().cloned().map(Self::Instance);
                 instance.or(kind.host().cloned().map(Self::Host)).or(kind.service().cloned().map(Self::Service))
@@ -37,6 +40,7 @@ impl fmt::Display for EventSubject {
             Self::Host(host) => host.fmt(f),
             Self::Instance(instance) => instance.fmt(f),
             Self::Service(service) => service.fmt(f),
+            Self::Network {} => f.write_str("network"),
         }
     }
 }

@@ -4,7 +4,7 @@ use super::log_cause::first_errors;
 use super::{Run, StepSite};
 use crate::apply::report::{Cause, FailureReport, NOTHING_ELSE, StepError};
 use crate::host::{FailureKind, ProcessState};
-use crate::inventory::printable;
+use crate::inventory::{NetworkFault, printable};
 use crate::model::InstanceId;
 use std::time::Duration;
 use tokio::time::timeout;
@@ -16,7 +16,7 @@ const LINES: usize = 20;
 const WIDTH: usize = 500;
 
 impl StepSite<'_> {
-    /// Collects what is known now. It never fails and takes 10 s at most: missing facts are left out.
+    /// Collects what is known now. It never fails and takes 30 s at most: missing facts are left out.
     pub(super) async fn collect_report(&self, trouble: &StepError) -> FailureReport {
         let limit = Duration::from_secs(10);
         let (mut life, mut errors, mut log) = (None, Vec::new(), Vec::new());
@@ -32,17 +32,30 @@ impl StepSite<'_> {
                 log = lines.unwrap_or_default();
             }
         }
+        let network = self.faults_of_network(trouble).await;
         FailureReport {
             step: self.step.clone(),
             subject: self.subject.clone(),
             action: trouble.action,
             why: printable(&trouble.why, WIDTH),
+            network,
             answer: trouble.answer.as_ref().map(|answer| printable(answer, WIDTH)),
             life,
             errors: errors.iter().map(|line| printable(line, WIDTH)).collect(),
             log: log.into_iter().take(LINES * 4).map(|line| printable(&line, WIDTH)).collect(),
             then: NOTHING_ELSE.to_owned(),
             next: next_after(self.run, trouble),
+        }
+    }
+
+    async fn faults_of_network(&self, trouble: &StepError) -> Vec<NetworkFault> {
+        match &trouble.cause {
+            Cause::Network(faults) => faults.clone(),
+            Cause::Gate | Cause::Unsafe | Cause::Leader => {
+                let search = Box::pin(self.run.closed_paths_behind(&self.subject, trouble.action));
+                timeout(Duration::from_secs(20), search).await.unwrap_or_default()
+            }
+            _ => Vec::new(),
         }
     }
 }
@@ -94,6 +107,9 @@ const fn next_command(cause: &Cause) -> &'static str {
             "esplan           # when the host is back, or with --without HOST"
         }
         Cause::Host(_) | Cause::Setting => "esplan           # shows what is left to do; esapply does it",
+        Cause::Network(_) => {
+            "esapply          # when that is mended; `--waive network=REASON` goes on without the check"
+        }
         Cause::Signing => "esapply          # when the CA signs what cluster.kdl declares",
         Cause::Stale(_) | Cause::Plan | Cause::Halted => "esplan           # makes a new plan",
     }

@@ -3,7 +3,7 @@
 use super::Run;
 use crate::apply::report::EventSubject;
 use crate::model::{HostName, InstanceId, ServiceName};
-use crate::plan::Step;
+use crate::plan::{Step, StepKind};
 use std::collections::BTreeSet;
 
 impl Run<'_> {
@@ -13,6 +13,7 @@ impl Run<'_> {
             EventSubject::Host(host) => vec![host],
             EventSubject::Instance(instance) => vec![&instance.host],
             EventSubject::Service(service) => self.members_of(service).map(|member| &member.host).collect(),
+            EventSubject::Network {} => self.plan.steps.iter().flat_map(tried).map(|id| &id.host).collect(),
         };
         hosts.into_iter().filter(|host| self.observed(host).is_some()).cloned().collect()
     }
@@ -46,10 +47,15 @@ impl Run<'_> {
         let service = |step: &Step| match EventSubject::of(step)? {
             EventSubject::Service(service) => Some(service),
             EventSubject::Instance(id) => self.instances.get(&id).map(|instance| instance.service.clone()),
-            EventSubject::Host(_) => None,
+            EventSubject::Host(_) | EventSubject::Network {} => None,
         };
         let changed: BTreeSet<ServiceName> = self.plan.steps.iter().filter_map(service).collect();
         let hosts = self.platform.hosts_of_jobs_on(&changed);
         hosts.into_iter().filter(|host| self.observed(host).is_some()).collect()
     }
+}
+
+/// The instances whose paths a step tries.
+fn tried(step: &Step) -> &[InstanceId] {
+    if let StepKind::TryPaths { instances } = &step.kind { instances } else { &[] }
 }

@@ -86,6 +86,17 @@ pub(super) struct BundleLayout {
     /// Folders below `root` that the bundle has even if the archive does not.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) folders: Vec<String>,
+    /// Texts that are replaced in its files.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) replacements: Vec<Replacement>,
+}
+
+/// A text in a file below `root`, and the one that the bundle has in its place.
+#[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+pub(super) struct Replacement {
+    pub(super) file: String,
+    pub(super) old: String,
+    pub(super) new: String,
 }
 
 /// A fetched file.
@@ -123,6 +134,9 @@ pub(super) fn pack(
     }
     for folder in &layout.folders {
         spool.folder(&join(&layout.into, folder)).map_err(refused)?;
+    }
+    for Replacement { file, old, new } in &layout.replacements {
+        spool.replace(&join(&layout.into, file), old, new).map_err(refused)?;
     }
     spool.write(out).map_err(refused)
 }

@@ -54,6 +54,14 @@ pub enum ArchiveRefusal {
         /// The first names at the top.
         tops: Vec<String>,
     },
+    /// A file lacks the text that the module replaces in it.
+    #[error("it has no file {entry} with the text {text}\nhelp: correct `replace` in the module")]
+    NoText {
+        /// The entry, escaped.
+        entry: String,
+        /// The text, escaped.
+        text: String,
+    },
     /// It has no file.
     #[error("it has no file")]
     Empty,

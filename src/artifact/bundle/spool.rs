@@ -7,11 +7,14 @@ use super::refusal::{ArchiveRefusal, shown};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::{self, BufReader, BufWriter, Read, Seek, SeekFrom, Write};
+use std::os::unix::fs::FileExt as _;
 
 /// Most links in a row; with more of them the target counts as outside.
 const MAX_HOPS: u32 = 40;
 /// Bytes that are copied at a time.
 const CHUNK: usize = 64 * 1024;
+/// Largest file in which a text is replaced, in bytes. It is in memory meanwhile.
+const MAX_EDITED: u64 = 256 * 1024 * 1024;
 
 /// The kind of an entry.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -122,6 +125,21 @@ impl Spool {
         self.grow(len)?;
         self.insert(path, SpooledKind::File { start, len, executable })?;
         Ok(true)
+    }
+
+    /// Replaces a text in a file, wherever it stands.
+    pub(super) fn replace(&mut self, path: &str, old: &str, new: &str) -> Result<(), ArchiveRefusal> {
+        let absent = || ArchiveRefusal::NoText { entry: shown(path.as_bytes()), text: shown(old.as_bytes()) };
+        let Some(SpooledKind::File { start, len, executable }) = self.entries.remove(path) else {
+            return Err(absent());
+        };
+        let size = usize::try_from(len).ok().filter(|_| len <= MAX_EDITED);
+        let mut content =
+            vec![0; size.ok_or(ArchiveRefusal::TooMuch { limit: MAX_EDITED, what: "bytes in a file to edit" })?];
+        self.data.flush().map_err(ArchiveRefusal::Disk)?;
+        self.data.get_ref().read_exact_at(&mut content, start).map_err(ArchiveRefusal::Disk)?;
+        let replaced = replaced(&content, old.as_bytes(), new.as_bytes()).ok_or_else(absent)?;
+        self.file(path, executable, replaced.as_slice())
     }
 
     const fn grow(&mut self, bytes: u64) -> Result<(), ArchiveRefusal> {
@@ -265,5 +283,32 @@ impl Spool {
             written.map_err(ArchiveRefusal::Disk)?;
         }
         tar.into_inner().and_then(|mut out| out.flush()).map_err(ArchiveRefusal::Disk)
+    }
+}
+
+/// The content with `new` in each place of `old`; `None` if it has no such place.
+fn replaced(content: &[u8], old: &[u8], new: &[u8]) -> Option<Vec<u8>> {
+    let places: Vec<usize> = memchr::memmem::find_iter(content, old).collect();
+    if places.is_empty() || old.is_empty() {
+        return None;
+    }
+    let (mut result, mut copied) = (Vec::with_capacity(content.len()), 0);
+    for place in places {
+        result.extend_from_slice(&content[copied..place]);
+        result.extend_from_slice(new);
+        copied = place + old.len();
+    }
+    result.extend_from_slice(&content[copied..]);
+    Some(result)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::replaced;
+
+    #[test]
+    fn a_text_is_replaced_in_each_place_and_must_be_there() {
+        assert_eq!(replaced(b"\xff/usr/a\0/usr", b"/usr", b"."), Some(b"\xff./a\0.".to_vec()));
+        assert_eq!([replaced(b"/opt", b"/usr", b"."), replaced(b"/opt", b"", b".")], [None, None]);
     }
 }

@@ -1,5 +1,6 @@
 //! `esplan init`: a first `cluster.kdl` and its lock.
 
+mod hosts;
 mod secure;
 mod software;
 mod text;
@@ -12,11 +13,10 @@ use super::lock::{LockFlags, lock};
 use super::modules;
 use super::terminal::Terminal;
 use crate::diag::nearest;
-use crate::model::{HostName, Module, is_name};
-use std::net::IpAddr;
+use crate::model::{Module, is_name};
 use std::path::Path;
 use std::sync::Arc;
-use text::{FirstPlatform, FirstService, SshHost};
+use text::{FirstPlatform, FirstService};
 
 /// Flags of `esplan init`.
 #[derive(Debug, Clone, clap::Args)]
@@ -25,7 +25,7 @@ pub struct InitFlags {
     /// Three hosts on this machine, to try it out; each is a folder with its own loopback address.
     #[arg(long, conflicts_with = "hosts")]
     pub sandbox: bool,
-    /// Hosts that are reached over SSH: names or addresses, separated by commas.
+    /// Hosts that are reached over SSH: names or addresses, separated by commas. init looks at them, and changes nothing.
     #[arg(long, value_name = "HOST,…", value_delimiter = ',')]
     pub hosts: Vec<String>,
     /// The services, separated by commas; `esplan modules` lists them. `logs` is the whole way from files to the index.
@@ -51,14 +51,20 @@ pub(crate) async fn init(common: &CommonFlags, flags: &InitFlags, terminal: &Ter
         ));
     }
     let modules = modules::all(common)?;
-    let first = FirstPlatform {
+    let mut first = FirstPlatform {
         cluster: cluster_name(&common.file),
         services: services(&modules, &flags.with)?.into_iter().map(FirstService::new).collect(),
-        hosts: if flags.sandbox { None } else { Some(ssh_hosts(&flags.hosts)?) },
+        hosts: if flags.sandbox { None } else { Some(hosts::named(&flags.hosts)?) },
         is_secured: flags.secure,
     };
     if flags.secure {
-        secure::init(common, first, &modules, terminal).await?;
+        secure::refuse_obstacles(&common.file, &first, &modules)?;
+    }
+    if let Some(list) = &mut first.hosts {
+        hosts::look_at(list, &common.file, terminal).await;
+    }
+    if flags.secure {
+        secure::init(common, first, terminal).await?;
         terminal
             .print("Next: `esplan` shows the plan, `esapply` applies it, `esplan client SERVICE` sets up a client.\n");
         return Ok(Exit::Done);
@@ -118,29 +124,6 @@ fn add_service(name: &str, modules: &[Arc<Module>], services: &mut Vec<Arc<Modul
 
 fn alias(module: &Module) -> Option<&str> {
     Some(module.release.starter.as_ref()?.alias.as_ref()?.as_str())
-}
-
-/// Reads `--hosts`. Each host gets a name that the file can have.
-fn ssh_hosts(given: &[String]) -> Result<Vec<SshHost>, CliError> {
-    let mut hosts: Vec<SshHost> = Vec::new();
-    for (index, address) in given.iter().map(|host| host.trim()).enumerate() {
-        let is_address = address.parse::<IpAddr>().is_ok();
-        let short = address.split('.').next().unwrap_or(address).to_ascii_lowercase();
-        let name = if is_address { format!("node{}", index + 1) } else { short };
-        let why = if HostName::new(&name).is_err() {
-            "is not the name or address of a host"
-        } else if hosts.iter().any(|host| host.name == name || host.address == address) {
-            "is the name of two hosts"
-        } else {
-            hosts.push(SshHost { name, address: address.to_owned() });
-            continue;
-        };
-        return Err(CliError::with_help(
-            format!("`{address}` {why}; nothing was written"),
-            "name each host once, as `ssh` reaches it, without a user: --hosts node1,node2,10.0.0.3",
-        ));
-    }
-    Ok(hosts)
 }
 
 /// The name of the folder that the file is in, if a cluster can have it.

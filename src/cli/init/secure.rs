@@ -21,15 +21,14 @@ use std::time::SystemTime;
 /// Random bytes in a password.
 const PASSWORD_BYTES: usize = 16;
 
-/// Writes the platform. `modules` are all that exist.
-pub(super) async fn init(
-    common: &CommonFlags,
-    mut first: FirstPlatform,
-    modules: &[Arc<Module>],
-    terminal: &Terminal,
-) -> Result<(), CliError> {
-    refuse_open_services(&first, modules)?;
-    refuse_existing(&common.file)?;
+/// Refuses a platform that can't be secured or written. `modules` are all that exist.
+pub(super) fn refuse_obstacles(file: &Path, first: &FirstPlatform, modules: &[Arc<Module>]) -> Result<(), CliError> {
+    refuse_open_services(first, modules)?;
+    refuse_existing(file)
+}
+
+/// Writes the platform.
+pub(super) async fn init(common: &CommonFlags, mut first: FirstPlatform, terminal: &Terminal) -> Result<(), CliError> {
     let ca = pki::new_authority(&first.cluster, SystemTime::now()).map_err(|error| CliError::new(error.to_string()))?;
     // The downloads take minutes. No file exists until they are over, so an interruption leaves none.
     let (platform, locked) = lock_with_plugins(common, &mut first, &ca.certificate, terminal).await?;

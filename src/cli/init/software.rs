@@ -1,7 +1,7 @@
 //! Chooses and fetches the software of a secured platform, before any of its files exists.
 
 use super::text::{CA_FILE, FirstPlatform, FirstService};
-use crate::artifact::Unobtainable;
+use crate::artifact::{ArtifactError, Unobtainable};
 use crate::cli::diff::platform_without_secrets;
 use crate::cli::error::CliError;
 use crate::cli::files::{DiskFiles, beside};
@@ -13,8 +13,8 @@ use crate::config::{self, Files};
 use crate::desired::Platform;
 use crate::diag::Sources;
 use crate::expr;
-use crate::lock::{Lock, LockKey};
-use crate::model::StarterPlugin;
+use crate::lock::{Lock, LockKey, Locked};
+use crate::model::{StarterPlugin, Version};
 use indexmap::IndexSet;
 use serde_json::json;
 use std::collections::BTreeMap;
@@ -29,6 +29,8 @@ pub(super) async fn lock_with_plugins(
     terminal: &Terminal,
 ) -> Result<(Platform, Lock), CliError> {
     let (mut lock, mut passed_over) = (Lock::default(), IndexSet::new());
+    // Those of the newest versions.
+    let mut first_missing_files: Option<Vec<String>> = None;
     loop {
         let texts = [(common.file.clone(), first.text()), (beside(&common.file, CA_FILE), ca.to_owned())];
         let (files, mut sources) = (UnwrittenFiles(texts.into()), Sources::new());
@@ -37,25 +39,38 @@ pub(super) async fn lock_with_plugins(
         let Some(loaded) = loaded else { return Err(CliError::from_diagnostics(mistakes, &sources)) };
         let vendor_folders = [beside(&common.file, "install")];
         let missing;
-        (lock, missing) = obtain(&loaded, &lock, &vendor_folders, &LockFlags::default(), terminal).await?;
+        (lock, missing) =
+            obtain(&loaded, &lock, &vendor_folders, &LockFlags { fails_early: true, ..LockFlags::default() }, terminal)
+                .await?;
         if missing.is_empty() {
             if let Some(note) = pass_over_incomplete(&mut first.services, &lock) {
                 terminal.complain(&note);
             } else if !add_plugins(&mut first.services, &lock)? {
+                first.services.iter().filter_map(note_on_completion).for_each(|note| terminal.complain(&note));
                 return Ok((platform_without_secrets(&loaded, &lock, &sources)?, lock));
             }
             continue;
         }
         let note = first.services.iter_mut().find_map(|service| pass_over_missing(service, &missing));
         passed_over.extend(missing.iter().map(|artifact| report_of(artifact, &loaded.modules)));
+        let files = first_missing_files.get_or_insert_with(|| missing.iter().filter_map(vendor_file).collect());
         let Some(note) = note else {
+            let files = if files.is_empty() { "the vendor's download".to_owned() } else { files.join(" and ") };
             return Err(CliError::with_help(
                 format!("{}\nnothing was written", Vec::from_iter(passed_over).join("\n")),
-                "put the vendor's download into the folder `install` beside the file, and run the same command again",
+                format!("put {files} into the folder `install` beside the file, and run the same command again"),
             ));
         };
         terminal.complain(&note);
     }
+}
+
+/// The first of the vendor's files that would deliver an artifact.
+fn vendor_file(missing: &Unobtainable) -> Option<String> {
+    missing
+        .tries
+        .iter()
+        .find_map(|(_, error)| if let ArtifactError::Absent { name, .. } = error { Some(name.clone()) } else { None })
 }
 
 /// Files of this machine, and those that `init` is going to write.
@@ -79,15 +94,44 @@ fn needed_plugins(service: &FirstService) -> &[StarterPlugin] {
     service.module.release.secure_starter.as_ref().map_or(&[], |starter| &starter.plugins)
 }
 
+/// The parts of software that the services need of each other.
+fn needed_parts(services: &[FirstService]) -> Vec<String> {
+    services.iter().filter_map(|service| service.module.release.starter.as_ref()?.part.clone()).collect()
+}
+
+/// Whether this software needs a plugin, and can have it. Only a build that lacks a needed part is completed.
+fn is_needed(plugin: &StarterPlugin, version: &Version, locked: Option<&Locked>, parts: &[String]) -> bool {
+    let has_part = |path: &String| locked?.has_part(path);
+    let has_its_part = plugin.bundled.as_ref().and_then(has_part);
+    let Some(versions) = &plugin.completes else { return has_its_part != Some(true) };
+    let is_incomplete = parts.iter().any(|part| has_part(part) == Some(false));
+    is_incomplete && has_its_part == Some(false) && version.starts_with(versions)
+}
+
+/// Says that the software of a service is put together from several builds.
+fn note_on_completion(service: &FirstService) -> Option<String> {
+    let is_declared = |plugin: &&StarterPlugin| service.plugins.iter().any(|(name, _)| name == plugin.name.as_str());
+    let completing = needed_plugins(service).iter().filter(|plugin| plugin.completes.is_some()).filter(is_declared);
+    let names: Vec<&str> = completing.map(|plugin| plugin.name.as_str()).collect();
+    let (module, version) = (&service.module.name.value, service.version.as_ref()?);
+    (!names.is_empty()).then(|| {
+        format!(
+            "note: the vendor's archive of {module} can't be had here, so init has put {version} together from the registries: \
+             {} come from another build\n  \
+             for the vendor's own, put its archive into `install`, and run init in an empty folder\n",
+            names.join(", ")
+        )
+    })
+}
+
 /// Declares the plugins that the locked software does not contain. Returns whether there were any.
 fn add_plugins(services: &mut [FirstService], lock: &Lock) -> Result<bool, CliError> {
-    let mut has_added = false;
+    let (parts, mut has_added) = (needed_parts(services), false);
     for service in services.iter_mut().filter(|service| service.plugins.is_empty()) {
         let Some(version) = &service.version else { continue };
         let locked = lock.entry(&LockKey::new(service.module.name.value.clone(), None, version.clone()));
-        let is_bundled = |path: &String| locked.is_some_and(|locked| locked.has_part(path) == Some(true));
         let mut plugins = Vec::new();
-        for plugin in needed_plugins(service).iter().filter(|plugin| !plugin.bundled.as_ref().is_some_and(is_bundled)) {
+        for plugin in needed_plugins(service).iter().filter(|plugin| is_needed(plugin, version, locked, &parts)) {
             let its_version =
                 expr::render(&plugin.version.0.value, &json!({ "version": version.as_str() })).map_err(|error| {
                     CliError::new(format!("the version of the plugin {} is unknown: {error}", plugin.name))
@@ -112,12 +156,17 @@ fn pass_over_missing(service: &mut FirstService, missing: &[Unobtainable]) -> Op
 
 /// Passes over a version whose software lacks a part that another service needs, and returns a note about it.
 fn pass_over_incomplete(services: &mut [FirstService], lock: &Lock) -> Option<String> {
-    let starters = services.iter().filter_map(|service| service.module.release.starter.as_ref());
-    let parts: Vec<String> = starters.filter_map(|starter| starter.part.clone()).collect();
+    let parts = needed_parts(services);
     services.iter_mut().find_map(|service| {
         let key = LockKey::new(service.module.name.value.clone(), None, service.version.clone()?);
         let locked = lock.entry(&key)?;
-        let part = parts.iter().find(|part| locked.has_part(part) == Some(false))?;
+        let is_given = |part: &String| {
+            let gives = |plugin: &StarterPlugin| plugin.bundled.as_ref() == Some(part);
+            needed_plugins(service)
+                .iter()
+                .any(|plugin| gives(plugin) && is_needed(plugin, &key.version, Some(locked), &parts))
+        };
+        let part = parts.iter().find(|part| locked.has_part(part) == Some(false) && !is_given(part))?;
         take_older_version(service, &format!("{key} lacks {part}"))
     })
 }

@@ -2,8 +2,10 @@
 
 use crate::diag::SourceId;
 use crate::layout;
-use crate::model::{Module, Name, Version};
+use crate::model::{Module, Name, RequirementKind, Version};
+use std::collections::BTreeSet;
 use std::fmt::Write as _;
+use std::net::IpAddr;
 use std::sync::Arc;
 
 /// The certificate of a secured platform's CA, beside the cluster's file.
@@ -21,16 +23,26 @@ const CA_NAME: &str = "internal";
 pub(super) struct FirstPlatform {
     pub(super) cluster: String,
     /// `None`: sandbox hosts.
-    pub(super) hosts: Option<Vec<SshHost>>,
+    pub(super) hosts: Option<SshHostList>,
     pub(super) services: Vec<FirstService>,
     /// Whether it has a CA, and its roles the lines of `secure-starter`.
     pub(super) is_secured: bool,
 }
 
+/// The hosts over SSH.
+pub(super) struct SshHostList {
+    pub(super) hosts: Vec<SshHost>,
+    /// Whether the login user becomes root with sudo.
+    pub(super) uses_sudo: bool,
+}
+
 /// A host over SSH.
 pub(super) struct SshHost {
     pub(super) name: String,
-    pub(super) address: String,
+    /// The name or the address that `ssh` reaches it by.
+    pub(super) destination: String,
+    /// The address of its services, if they can't use the destination.
+    pub(super) address: Option<IpAddr>,
 }
 
 /// A service, on all hosts.
@@ -63,21 +75,39 @@ impl FirstPlatform {
     }
 
     fn cluster(&self) -> String {
-        let (about, user) = match self.hosts {
-            None => (
-                "Three hosts on this machine, to try it out. `esapply` starts the platform; \
-                 `esapply destroy --purge-data` removes it.",
-                "if esapply runs as root, each service gets a user with this prefix",
-            ),
-            Some(_) => (
-                "`ssh` must reach each host. If you don't log in as root, add `ssh sudo=#true` to `cluster`.",
-                "each service gets a user with this prefix",
-            ),
+        let user = "user \"es_cluster\" per-service=#true";
+        let Some(SshHostList { uses_sudo, .. }) = &self.hosts else {
+            return format!(
+                "// Three hosts on this machine, to try it out. `esapply` starts the platform; \
+                 `esapply destroy --purge-data` removes it.\n\
+                 cluster \"{}\" {{\n{user} // if esapply runs as root, each service gets a user with this prefix\n}}\n",
+                self.cluster
+            );
         };
+        let (advice, sudo) = if *uses_sudo {
+            ("", "ssh sudo=#true\n")
+        } else {
+            (" If you don't log in as root, add `ssh sudo=#true` to `cluster`.", "")
+        };
+        let allowed: Vec<String> = self.allowed().iter().map(|name| format!("\"{name}\"")).collect();
         format!(
-            "// {about}\ncluster \"{}\" {{\n    user \"es_cluster\" per-service=#true // {user}\n}}\n",
-            self.cluster
+            "// `ssh` must reach each host.{advice}\ncluster \"{}\" {{\n{sudo}\
+             {user} // each service gets a user with this prefix\n\
+             supervisor \"supervisord\" boot=#true // the services start again after a reboot\n\
+             // esapply may set up these on a host that lacks them. The plan shows it first.\n\
+             allow {}\n}}\n",
+            self.cluster,
+            allowed.join(" ")
         )
+    }
+
+    /// The requirements that a fresh host may lack, and that esapply can set up.
+    fn allowed(&self) -> BTreeSet<String> {
+        let needs = self.services.iter().flat_map(|service| &service.module.host.needs);
+        let of_services = needs.filter(|need| !need.wish).map(|need| need.kind.clone());
+        let of_tls = self.is_secured.then(RequirementKind::openssl);
+        let kinds = of_services.chain(RequirementKind::tools()).chain(of_tls).chain([RequirementKind::usual_python()]);
+        kinds.filter(RequirementKind::can_be_allowed).map(|kind| kind.name()).collect()
     }
 
     fn versions(&self) -> String {
@@ -96,8 +126,15 @@ impl FirstPlatform {
         if self.hosts.is_none() {
             text.push_str("    \"node[1-3]\" address=\"127.0.70.[1-3]\" transport=\"local\"\n");
         }
-        for (index, SshHost { name, address }) in self.hosts.iter().flatten().enumerate() {
-            _ = writeln!(text, "    {name} address=\"{address}\" number={}", index + 1);
+        for (number, SshHost { name, destination, address }) in
+            (1..).zip(self.hosts.iter().flat_map(|list| &list.hosts))
+        {
+            _ = match address {
+                None => writeln!(text, "{name} address=\"{destination}\" number={number}"),
+                Some(address) => {
+                    writeln!(text, "{name} address=\"{address}\" number={number} {{ ssh host=\"{destination}\"; }}")
+                }
+            };
         }
         text + "}\n"
     }
@@ -118,7 +155,7 @@ impl FirstPlatform {
     }
 
     fn roles(&self) -> String {
-        let names = |hosts: &Vec<SshHost>| hosts.iter().map(|host| host.name.as_str()).collect::<Vec<_>>().join(" ");
+        let names = |list: &SshHostList| list.hosts.iter().map(|host| host.name.as_str()).collect::<Vec<_>>().join(" ");
         let hosts = self.hosts.as_ref().map_or_else(|| "node[1-3]".to_owned(), names);
         let mut text = "// `esplan explain MODULE` lists the parameters of a role.\nroles {\n".to_owned();
         for FirstService { module, .. } in &self.services {

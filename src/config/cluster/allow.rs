@@ -15,7 +15,9 @@ pub(super) fn check(cluster: &Cluster, modules: &IndexMap<ModuleName, Arc<Module
         return;
     }
     let of_tls = cluster.roles.iter().any(|role| role.tls.is_some()).then(RequirementKind::openssl);
-    let kinds = || modules.values().flat_map(|module| &module.host.needs).map(|need| &need.kind).chain(&of_tls);
+    let python = modules.values().any(|module| !module.host.pythons.is_empty()).then(RequirementKind::usual_python);
+    let implied: Vec<RequirementKind> = of_tls.into_iter().chain(python).chain(RequirementKind::tools()).collect();
+    let kinds = || modules.values().flat_map(|module| &module.host.needs).map(|need| &need.kind).chain(&implied);
     let settings: Vec<String> = kinds().filter(|kind| kind.can_be_allowed()).map(RequirementKind::name).collect();
     for name in &cluster.allow {
         if settings.contains(&name.value) {
@@ -31,11 +33,6 @@ pub(super) fn check(cluster: &Cluster, modules: &IndexMap<ModuleName, Arc<Module
         let message = format!("no module in use needs `{}`", name.value);
         let known: Vec<&str> = settings.iter().map(String::as_str).collect();
         let diag = Diag::at(Code::Unresolved, name.span, message);
-        cx.report(if known.is_empty() {
-            diag.label("no instance needs it")
-                .help("remove it: no module in use has a requirement that esapply can set up")
-        } else {
-            suggest(diag, &name.value, &known, "no instance needs it")
-        });
+        cx.report(suggest(diag, &name.value, &known, "no instance needs it"));
     }
 }

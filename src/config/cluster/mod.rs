@@ -27,6 +27,7 @@ mod metrics;
 mod named;
 mod platform;
 pub(super) mod ports;
+mod python;
 pub(super) mod reading;
 mod role;
 mod role_block;

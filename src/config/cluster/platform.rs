@@ -37,7 +37,7 @@ node! {
             processor: Processor = arg("NAME", one_of(&Processor::NAMES)).without_node("x86_64"),
         }
         /// How to connect to the hosts. `~/.ssh/config` supplies the rest.
-        ssh: SshOptions = child("ssh", SshOptions::parts()).or_empty(),
+        ssh: SshOptions = child("ssh", SshOptions::parts().check(|_, ssh, ()| names_no_host(ssh))).or_empty(),
         /// The module that supervises processes.
         "supervisor" {
             /// The other one is `systemd`.
@@ -46,6 +46,11 @@ node! {
             boot: bool = prop("boot", of())
                 .optional("with systemd #true, else #false")
                 .and_then(|boot, supervisor, ()| boot.or(Some(boots_by_default(supervisor)))),
+        }
+        /// The interpreter of Python on the hosts, for all parameters whose default is `/usr/bin/python3`.
+        "python" {
+            /// Version 3.8 or later. Without the node: `/usr/bin/python3`.
+            python: Option<String> = arg("PATH", path()).needed().or_none(),
         }
         /// Requirements that es_cluster may set up on hosts. It changes nothing else there.
         "allow" {
@@ -83,6 +88,10 @@ pub(super) fn cluster_section() -> Child<Cluster, ()> {
         (!has_default || !may_name_one).then_some(cluster)
     });
     child("cluster", content).times(Times::Needed).about("The platform, and how to connect to its hosts.")
+}
+
+fn names_no_host(ssh: &Node<'_>) {
+    ssh.takes_no_prop("host", "for the whole cluster");
 }
 
 /// Refuses `per-service` for root: shippers would get the group `root`.

@@ -14,7 +14,8 @@ use super::rollout::rollout_section;
 use super::secrets::secrets_section;
 use super::versions::{self, versions_section};
 use super::{
-    allow, attached, brings, checks, compat, default_versions, given, merge, metrics, scheduler, shared_nodes, users,
+    allow, attached, brings, checks, compat, default_versions, given, merge, metrics, python, scheduler, shared_nodes,
+    users,
 };
 use crate::config::Files;
 use crate::config::module::Module;
@@ -141,6 +142,9 @@ pub(crate) fn read_cluster(
     metrics::add_exporters(&mut roles, &mut library, cx, sources);
     if let Some(Cluster { user: Some(user), has_user_per_service: true, .. }) = &head {
         users::give_own_users(user, &mut roles, &library);
+    }
+    if let Some(Cluster { python: Some(python), .. }) = &head {
+        python::use_everywhere(python, &mut library);
     }
     library.cycles(cx);
     let attached = attached::read(&mut roles, &library, &tree, files, cx);

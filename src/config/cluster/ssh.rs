@@ -9,6 +9,8 @@ node! {
     /// defaults are applied where that is read.
     #[derive(Debug, Clone, Default, PartialEq, Eq)]
     pub struct SshOptions in () {
+        /// Of one host: the name that `ssh` reaches it by, if that is not the address of its services.
+        host: Option<String> = prop("host", destination()).optional("its `address`"),
         /// Login name.
         user: Option<String> = prop("user", login_name()).optional("the user of the program"),
         /// The port of sshd.
@@ -36,6 +38,7 @@ impl SshOptions {
     #[must_use]
     pub fn or(self, other: &Self) -> Self {
         Self {
+            host: self.host,
             user: self.user.or_else(|| other.user.clone()),
             port: self.port.or(other.port),
             identity: self.identity.or_else(|| other.identity.clone()),
@@ -54,6 +57,13 @@ pub(super) fn login_name<S: 'static>() -> Kind<String, S> {
     text().restricted("a login name", "use letters, digits, '-', '_' and '.'; the first one must be a letter", |name| {
         let is_safe = |c: char| c.is_ascii_alphanumeric() || matches!(c, '_' | '-' | '.');
         name.starts_with(|c: char| c.is_ascii_alphabetic() || c == '_') && name.len() <= 32 && name.chars().all(is_safe)
+    })
+}
+
+fn destination() -> Kind<String, ()> {
+    text().restricted("the name or address of a host", "write it without a user and a port", |host| {
+        let is_safe = |c: char| c.is_ascii_alphanumeric() || matches!(c, '_' | '-' | '.' | ':');
+        !host.is_empty() && !host.starts_with('-') && host.chars().all(is_safe)
     })
 }
 

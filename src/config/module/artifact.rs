@@ -103,6 +103,8 @@ node! {
         /// Empty folders that the software needs, and that the source has lost. A service can't write into its software.
         folders: Vec<String> =
             child("folders", arg("PATH", relative_path()).at_least_one().about("A folder below `root`.")).many().flatten(),
+        /// Replaces a text in a file, wherever it stands. It must be there. In a program both texts need the same length.
+        replacements: Vec<SourceReplacement> = child("replace", SourceReplacement::parts(known)).many(),
         /// The source's own names of processors.
         processor_map: IndexMap<String, String> =
             child("processor-map", map("OURS", text()).about("The source's name.")).many().flatten(),
@@ -111,6 +113,19 @@ node! {
             child("version-map", map("OURS", text()).about("The source's version.")).many().flatten(),
         /// Place in the module's file.
         span: Span = span(),
+    }
+}
+
+node! {
+    /// A text of a source's file, and the one that hosts get in its place.
+    #[derive(Debug, Clone)]
+    pub struct SourceReplacement(known: &'static [&'static str]) in Scope {
+        /// The file, below `root`.
+        file: String = arg("PATH", relative_path()).called("a path").needed(),
+        /// The text of the source.
+        old: Template = prop("text", only_template(known)).needed(),
+        /// The text in its place.
+        new: Template = prop("by", only_template(known)).needed(),
     }
 }
 

@@ -23,6 +23,7 @@ use super::logs::LogFormat;
 use super::metrics::{AlertRule, MetricsCollector, MetricsSection, alert_rules, collector_section, metrics_section};
 use super::names::snake;
 use super::needs::{ClientLogin, ClientNeed, Provision, client_login};
+use super::network::InboundRule;
 use super::overrides::Overrides;
 use super::own_file::{FreeFormat, free_config};
 use super::param_types::{Param, ParamType};
@@ -97,6 +98,13 @@ node! {
         client: ClientSpec = child("client", ClientSpec::parts()).or_empty(),
         /// What protects a port that `connection` and `exports` don't describe.
         port_security: Vec<PortSecurity> = child("port-security", PortSecurity::parts()).many(),
+        /// Who connects to a port. The first node that applies to a port describes it.
+        inbound: Vec<InboundRule> = child("inbound", InboundRule::parts()).many(),
+        /// The ports of other services that it connects to.
+        "outbound" {
+            /// A list of maps with `address` and `port`. Without the node: the `endpoints` of each service of `uses`.
+            outbound: Option<Expr> = arg("EXPR", expr(super::names::SCHEDULED)).needed().or_none(),
+        }
         /// A service that the module is a client of, ours or external. It starts first.
         uses: Vec<UsedService> = used_service().many(),
         /// What it needs of such a service. It sees no single instance, and no login.

@@ -3,9 +3,12 @@
 use super::kinds::expr;
 use super::scope::Scope;
 use super::texts::Expr;
-use crate::config::read::{Kind, Part, all, arg, child, flag, later, node, of, one_of, parts, prop, text};
+use crate::config::read::{Kind, Part, all, arg, child, flag, later, node, of, one_of, parts, prop, text, version};
 use crate::diag::{Code, Diag};
-use crate::primitives::is_name;
+use crate::primitives::{Version, is_name};
+
+/// The interpreter of modules. `python` of `cluster` replaces it as the default of a parameter.
+pub const USUAL_PYTHON: &str = "/usr/bin/python3";
 
 node! {
     /// The requirements of an instance.
@@ -21,6 +24,8 @@ node! {
             /// Bytes.
             free_disk: Option<Expr> = arg("EXPR", expr(&[])).needed().or_none(),
         }
+        /// An interpreter of Python. If it is `/usr/bin/python3`, a cluster can `allow "command.python3"` to install it.
+        pythons: Vec<PythonRule> = child("python", PythonRule::parts()).many(),
         /// All other requirements.
         needs: Vec<RequirementRule> = needs(),
     }
@@ -36,6 +41,31 @@ node! {
         when: Option<Expr> = prop("when", expr(&[])).optional("always"),
         /// A host without it causes a warning in place of a refusal.
         wish: bool = flag("wish"),
+    }
+}
+
+node! {
+    /// An interpreter of Python, and when it is needed.
+    #[derive(Debug, Clone)]
+    pub struct PythonRule in Scope {
+        /// Its path.
+        path: Expr = arg("EXPR", expr(&[])).needed(),
+        /// Its oldest version.
+        at_least: Option<Version> = prop("at-least", version()).optional("3.8"),
+        /// Whether the instance needs it.
+        when: Option<Expr> = prop("when", expr(&[])).optional("always"),
+    }
+}
+
+impl PythonRule {
+    /// The requirement for the interpreter at this path.
+    pub fn kind(&self, path: String) -> Option<RequirementKind> {
+        Some(RequirementKind::Python { path, at_least: Version::parse(self.oldest()).ok()? })
+    }
+
+    /// The oldest version that will do.
+    pub fn oldest(&self) -> &str {
+        self.at_least.as_ref().map_or("3.8", Version::as_str)
     }
 }
 
@@ -129,12 +159,36 @@ pub enum RequirementKind {
     },
     /// The right to open raw sockets.
     RawSockets,
+    /// An interpreter of Python.
+    Python {
+        /// Its path.
+        path: String,
+        /// Its oldest version.
+        at_least: Version,
+    },
 }
 
 impl RequirementKind {
     /// The program that makes keys on hosts.
     pub fn openssl() -> Self {
-        Self::Command { name: "openssl".to_owned(), package: Some("openssl".to_owned()) }
+        Self::command("openssl", Some("openssl"))
+    }
+
+    /// The program [`USUAL_PYTHON`].
+    pub fn usual_python() -> Self {
+        Self::command("python3", Some("python3"))
+    }
+
+    /// The programs that es_cluster itself runs on every host, and that a minimal installation may lack. `flock` takes the
+    /// lock that a run needs before it can install anything.
+    pub fn tools() -> [Self; 4] {
+        let packages =
+            [("tar", Some("tar")), ("find", Some("findutils")), ("xargs", Some("findutils")), ("flock", None)];
+        packages.map(|(name, package)| Self::command(name, package))
+    }
+
+    fn command(name: &str, package: Option<&str>) -> Self {
+        Self::Command { name: name.to_owned(), package: package.map(str::to_owned) }
     }
 
     /// The name by which it is reported and waived.
@@ -147,6 +201,7 @@ impl RequirementKind {
             Self::NoHugePages => "huge-pages".to_owned(),
             Self::Command { name, .. } => format!("command.{name}"),
             Self::RawSockets => "raw-sockets".to_owned(),
+            Self::Python { .. } => "python".to_owned(),
         }
     }
 
@@ -161,6 +216,7 @@ impl RequirementKind {
             Self::NoHugePages => "madvise or never".to_owned(),
             Self::Command { .. } => "it in the path".to_owned(),
             Self::RawSockets => "allowed".to_owned(),
+            Self::Python { at_least, .. } => format!("{at_least} or later"),
         }
     }
 

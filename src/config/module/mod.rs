@@ -34,6 +34,7 @@ mod logs;
 mod metrics;
 pub(super) mod names;
 mod needs;
+mod network;
 mod overrides;
 mod own_file;
 mod param_types;
@@ -66,7 +67,7 @@ pub use adopt::{ConfigPlace, DataPlace, Recognition, Unfit, VersionPlace};
 pub use adopt_installation::{
     AdoptionTodo, CertificateSetting, CertificateSettings, JavaOptions, Overriding, PluginPlace,
 };
-pub use artifact::{Artifact, ArtifactSource, Plugins, SoftwarePart, SourceKind};
+pub use artifact::{Artifact, ArtifactSource, Plugins, SoftwarePart, SourceKind, SourceReplacement};
 pub use backup::{BackupSection, BackupStage};
 pub use brings::BroughtRole;
 pub use certificate_params::IdentityParams;
@@ -82,7 +83,7 @@ pub use faults::{BlockedGate, FaultRule, ServiceGate};
 pub use files::{FileContent, FileFormat, FileSpec, OnChange};
 pub use folders::{FolderPart, ModuleFolders};
 pub use heartbeats::HeartbeatSection;
-pub use host::{HostRequirements, RequirementKind, RequirementRule};
+pub use host::{HostRequirements, PythonRule, RequirementKind, RequirementRule, USUAL_PYTHON};
 pub use import::{
     DerivedLines, DerivedText, EffectiveSetting, HostSettings, ImportCron, ImportList, ImportNeed, ImportSetting,
     ImportSign, ImportSpec, OwnSettings, YamlDialect,
@@ -95,6 +96,7 @@ pub use metrics::{AlertRule, MetricsCollector, MetricsExporter, MetricsSection};
 pub(crate) use names::PROCESS_USER;
 pub use names::{EXTERNAL, MONITORED, PARTS, TLS, UNMET};
 pub use needs::{ClientLogin, ClientNeed, Provision};
+pub use network::{Audience, InboundRule};
 pub use overrides::{LiveKey, OverrideSource, OverrideSynonym, Overrides, ProtectedValues};
 pub use own_file::{DefaultSetting, FreeEntry, FreeFormat, RefusedKeys, Seeds};
 pub use param_types::{NamedNodes, NodeOfPort, Param, ParamType, SizeUnit};

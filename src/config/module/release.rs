@@ -91,6 +91,8 @@ node! {
         version: Template = arg("VERSION", only_template(names::VERSION)).needed(),
         /// The `part` of software that contains it.
         bundled: Option<String> = prop("bundled", text()).optional("none does"),
+        /// It does not secure, but gives that part to a build without it, of the versions that begin so. `init` says that.
+        completes: Option<Version> = prop("completes", version()).optional("it secures"),
     }
 }
 

@@ -181,13 +181,13 @@ impl<'a> DoomedHost<'a> {
         if self.observed.uid != 0 {
             return Vec::new();
         }
-        let of_supervisor = self.declared.supervisor_requirements();
+        let of_host = self.declared.own_requirements();
         let instances = input.platform.declared.values().filter(|instance| instance.id.host == *self.name());
         let of_roles = instances.clone().filter_map(|instance| Some(&instance.run_as.as_ref()?.user));
         let users: BTreeSet<&String> = self.declared.user.iter().chain(of_roles).collect();
         let old_units = instances.clone().filter_map(|instance| input.instance(&instance.id)?.old_unit());
         let masks = old_units.filter(|unit| !unit.may_start).map(|unit| format!("the mask of {}", unit.name));
-        let needs = instances.flat_map(|instance| instance.requirements.iter()).chain(of_supervisor);
+        let needs = instances.flat_map(|instance| instance.requirements.iter()).chain(of_host);
         let packages: BTreeSet<String> = needs
             .filter(|need| need.allowed)
             .filter_map(|need| match &need.kind {

@@ -5,7 +5,7 @@ use super::{notes, platform_rules};
 use crate::diff::rounds;
 use crate::model::ServiceName;
 use crate::plan::known::{Known, predict};
-use crate::plan::rules::{Safety, objections, stops};
+use crate::plan::rules::{Safety, clocks, names, objections, stops};
 use crate::plan::service::{overrides, settings};
 use crate::plan::steps::{AllRounds, backups, continued_services, round};
 use crate::plan::{Note, Plan, PlanInput, PlanReport, Refusal, requirements};
@@ -61,6 +61,8 @@ pub(super) fn converge(input: &PlanInput<'_>, mut safety: Safety) -> (Plan, Plan
     stops::judge_phases(input, &fully_up, &steps, &mut safety);
     let needs = requirements::requirement_checks(input);
     requirements::judge(&needs, &steps, &mut safety);
+    names::judge(input, &steps, &mut safety);
+    clocks::judge(input, &steps, &mut safety);
     objections::judge(input, &steps, &mut safety);
     settings::warn_of_unknown(input, &mut safety);
     settings::refuse_irreversible(input, &changes, &mut safety);

@@ -65,6 +65,7 @@ kinds! {
     Retire = "retire";
     Provide = "provide";
     Install = "install";
+    TryPaths = "try paths";
     Undo = "undo";
     Repair = "repair";
     Healthy = "healthy";
@@ -163,6 +164,7 @@ impl StepKind {
             Self::Retire { .. } => ActionKind::Retire,
             Self::Provide { .. } => ActionKind::Provide,
             Self::Install { .. } => ActionKind::Install,
+            Self::TryPaths { .. } => ActionKind::TryPaths,
             Self::Undo { .. } => ActionKind::Undo,
             Self::Repair { .. } => ActionKind::Repair,
             Self::Before { .. } => ActionKind::Before,

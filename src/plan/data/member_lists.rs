@@ -19,6 +19,7 @@ fn lists(step: &mut Step) -> Vec<&mut Members> {
         | StepKind::Certify { .. }
         | StepKind::Supervise { .. }
         | StepKind::Install { .. }
+        | StepKind::TryPaths { .. }
         | StepKind::Provide { .. }
         | StepKind::Barrier
         | StepKind::Retire { .. }

@@ -217,9 +217,16 @@ rules! {
     CA_CHANGE = "ca-change";
     /// A CA that has expired would have to sign.
     CA_EXPIRED = "ca-expired";
+    /// The name of a host gives its services an address that no other host reaches.
+    HOST_NAME = "host-name";
+    /// The clock of a host is too far behind for new certificates.
+    CLOCK = "clock";
 }
 
 impl Refusal {
+    /// No rule of the planner, because a run tries the paths of the network. A plan has this refusal only if it is waived.
+    pub const NETWORK: &str = "network";
+
     /// An adoption would delete data. It can't be waived: adopt first, and change it then.
     pub const ADOPTION_DELETES: &str = "adoption-deletes";
 

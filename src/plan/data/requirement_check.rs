@@ -1,5 +1,6 @@
 //! One line of the table of host requirements.
 
+use crate::inventory::HostFacts;
 use crate::model::{HostName, ModuleName, Processor, RequirementKind, RoleId, Version};
 use crate::plan::Refusal;
 use serde::Serialize;
@@ -112,8 +113,17 @@ pub(in crate::plan) enum RequirementTopic {
     Swap,
     HugePages,
     RawSockets,
-    /// A program is installed.
-    Program(String),
+    /// A program is installed. `install` is the command for that, if it is known.
+    Program {
+        name: String,
+        install: Option<String>,
+    },
+    /// An interpreter of Python is new enough. The host may have a `newer` one, and a package manager.
+    Python {
+        path: String,
+        newer: Option<String>,
+        installer: Option<String>,
+    },
     /// A kernel setting, with a value that meets the requirement.
     Sysctl(u64),
     /// The host has the declared processor.
@@ -137,7 +147,7 @@ pub(in crate::plan) type NewSoftware = BTreeMap<String, (ModuleName, Version)>;
 
 impl RequirementTopic {
     /// The topic of a requirement that a module declares.
-    pub(in crate::plan) fn of(kind: &RequirementKind) -> Self {
+    pub(in crate::plan) fn of(kind: &RequirementKind, facts: &HostFacts) -> Self {
         match kind {
             RequirementKind::Sysctl { at_least, at_most, .. } => {
                 Self::Sysctl(at_least.or(*at_most).unwrap_or_default())
@@ -146,7 +156,24 @@ impl RequirementTopic {
             RequirementKind::LockedMemory => Self::LockedMemory,
             RequirementKind::NoSwap => Self::Swap,
             RequirementKind::NoHugePages => Self::HugePages,
-            RequirementKind::Command { name, .. } => Self::Program(name.clone()),
+            RequirementKind::Command { name, package } => {
+                let is_missing = facts.commands.get(name) == Some(&false);
+                let known = facts.installer.as_ref().zip(package.as_ref()).filter(|_| is_missing);
+                let install = known.map(|(installer, package)| match installer.as_str() {
+                    "apk" => format!("apk add {package}"),
+                    installer => format!("{installer} install {package}"),
+                });
+                Self::Program { name: name.clone(), install }
+            }
+            RequirementKind::Python { path, at_least } => {
+                let is_enough = |newest: &String| {
+                    let version = newest.rsplit_once("python").and_then(|(_, version)| Version::parse(version).ok());
+                    newest != path && version.is_some_and(|version| version >= *at_least)
+                };
+                let is_met = facts.pythons.get(path).and_then(Option::as_ref).is_some_and(|has| has >= at_least);
+                let newer = facts.newest_python.clone().filter(|newest| !is_met && is_enough(newest));
+                Self::Python { path: path.clone(), newer, installer: facts.installer.clone().filter(|_| !is_met) }
+            }
             RequirementKind::RawSockets => Self::RawSockets,
         }
     }

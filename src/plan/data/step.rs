@@ -118,6 +118,8 @@ pub enum StepKind {
     Provide { host: HostName, keep: BTreeMap<String, u64>, set: BTreeMap<String, u64> },
     /// Installs allowed packages of the host's system, and checks that their programs are there.
     Install { host: HostName, packages: BTreeMap<String, BTreeSet<String>> },
+    /// Tries the paths of the network that begin or end at these instances, which are new or have new ports.
+    TryPaths { instances: Vec<InstanceId> },
     /// Does nothing. It stands between two large groups of steps, so that not every step of the second group has to
     /// name every step of the first.
     Barrier,
@@ -243,6 +245,7 @@ impl StepKind {
             | Self::Collect { host } => Some(host),
             Self::Render { .. }
             | Self::Certify { .. }
+            | Self::TryPaths { .. }
             | Self::Barrier
             | Self::Repair { .. }
             | Self::Roll(_)
@@ -276,6 +279,7 @@ impl StepKind {
             | Self::Certify { .. }
             | Self::Supervise { .. }
             | Self::Install { .. }
+            | Self::TryPaths { .. }
             | Self::Provide { .. }
             | Self::Retire { .. }
             | Self::Describe { .. }
@@ -300,6 +304,7 @@ impl StepKind {
             | Self::Certify { .. }
             | Self::Supervise { .. }
             | Self::Install { .. }
+            | Self::TryPaths { .. }
             | Self::CancelDestroy { .. }
             | Self::Provide { .. } => true,
             Self::Barrier

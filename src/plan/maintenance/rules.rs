@@ -72,6 +72,8 @@ fn refuse_other_supervisors(known: &Known<'_>, hosts: &BTreeMap<HostName, Mainte
         known.input.platform.hosts.get(host).is_some_and(|host| host.supervisor.supervisord().is_some())
     };
     let differing = known.changes.iter().find_map(|change| match change {
+        // It changes nothing that runs.
+        Change::Boot { path, .. } if path.starts_with(crate::desired::NEEDRESTART_FOLDER) => None,
         Change::Supervisor { host, how: SupervisorChange::Config } | Change::Boot { host, .. } => {
             Some(host).filter(|host| has_own(host) && hosts.get(*host) == Some(&MaintenanceStage::Waiting))
         }

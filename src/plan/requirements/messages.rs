@@ -86,14 +86,18 @@ impl RequirementMessage {
             RequirementTopic::User => {
                 Self::new(format!("{hosts}: the user {wants} is {has}"), "create the user, or connect as root")
             }
-            RequirementTopic::Program(program) => {
-                let message = format!("{hosts}: `{program}` is not installed; {needs} it");
-                let help = if check.can_be_allowed {
-                    format!("write `allow \"{need}\"` into `cluster` to have it installed, or install it yourself")
-                } else {
-                    format!("install the package that has `{program}`")
-                };
-                Self { message, help }
+            RequirementTopic::Program { name, install } => {
+                let message = format!("{hosts}: `{name}` is not installed; {needs} it");
+                let by_hand = install.as_ref().map_or_else(
+                    || format!("install the package that has `{name}`"),
+                    |command| format!("run `{command}` there as root"),
+                );
+                let allow = format!("write `allow \"{need}\"` into `cluster` to have it installed, or {by_hand}");
+                Self { message, help: if check.can_be_allowed { allow } else { by_hand } }
+            }
+            RequirementTopic::Python { path, newer, installer } => {
+                let message = format!("{hosts}: {path} is {has}; {needs} Python {wants}");
+                Self { message, help: name_python(newer.as_deref(), installer.as_deref()) }
             }
             RequirementTopic::Sysctl(value) => {
                 Self { message: format!("{hosts}: {need} is {has}; {needs} {wants}"), help: set_kernel(check, *value) }
@@ -132,7 +136,8 @@ impl RequirementMessage {
 
 /// `ROLE needs`, `ROLE, ROLE need`; of what is only recommended `ROLE should have`.
 fn needs(check: &RequirementCheck) -> String {
-    let roles: Vec<&str> = check.by.iter().map(RoleId::as_str).collect();
+    let mut roles: Vec<&str> = check.by.iter().map(RoleId::as_str).collect();
+    roles.extend(roles.is_empty().then_some("es_cluster"));
     let verb = match check.state {
         RequirementState::Warn => "should have",
         _ if roles.len() == 1 => "needs",
@@ -172,6 +177,19 @@ fn lock_another_build(software: &NewSoftware, system: &str) -> String {
 fn refresh(software: &NewSoftware) -> String {
     let modules: BTreeSet<&str> = software.values().map(|(module, _)| module.as_str()).collect();
     format!("esplan lock --refresh {}", Vec::from_iter(modules).join(" --refresh "))
+}
+
+/// The way out for an interpreter that is missing or too old.
+fn name_python(newer: Option<&str>, installer: Option<&str>) -> String {
+    let write = |path: &str| format!("write `python \"{path}\"` into `cluster`");
+    match (newer, installer) {
+        (Some(newer), _) => write(newer),
+        // Red Hat 8 and its rebuilds have 3.6 as `python3`, and later versions as further packages.
+        (None, Some("dnf")) => {
+            format!("run `dnf install python3.12` there as root, and {}", write("/usr/bin/python3.12"))
+        }
+        (None, _) => format!("install a later Python there, and {}", write("PATH")),
+    }
 }
 
 /// The way out for a kernel setting.

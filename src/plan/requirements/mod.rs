@@ -14,7 +14,7 @@ use super::{PlanInput, Step, StepKind};
 use crate::desired::{DesiredHost, HostRequirement, Instance};
 use crate::diff::packages;
 use crate::inventory::{HostObservation, ProcessObservation};
-use crate::model::{HostName, InstanceId, RequirementKind, RoleId, RunAs, SupervisorKind};
+use crate::model::{HostName, InstanceId, RequirementKind, RoleId, RunAs, SupervisorKind, USUAL_PYTHON};
 use messages::RequirementMessage;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -56,8 +56,13 @@ pub fn requirement_checks(input: &PlanInput<'_>) -> Vec<RequirementCheck> {
         if selected.is_empty() {
             continue;
         }
-        for requirement in declared.supervisor_requirements() {
-            table.add(name, supervisor(), host.check(requirement, None));
+        for check in host.checks(declared.supervisor_requirements(), None) {
+            table.add(name, supervisor(), check);
+        }
+        // Nearly every host has them, so they are listed only where they are missing.
+        let is_missing = |check: &CheckedRequirement| check.state < RequirementState::Unknown;
+        for check in host.checks(&declared.tools, None).filter(is_missing) {
+            table.add(name, None, check);
         }
         for check in native_code::checks(declared, observed) {
             table.add(name, None, check);
@@ -66,8 +71,7 @@ pub fn requirement_checks(input: &PlanInput<'_>) -> Vec<RequirementCheck> {
             table.add(name, None, check_user(user, observed.user_exists, observed));
         }
         for instance in selected {
-            let requirements =
-                instance.requirements.iter().map(|requirement| host.check(requirement, instance.run_as.as_ref()));
+            let requirements = host.checks(&instance.requirements, instance.run_as.as_ref());
             let ports = check_ports(input, instance, observed);
             let account = instance.run_as.as_ref().map(ToString::to_string);
             let user = account.map(|user| check_user(&user, !observed.facts.missing_users.contains(&user), observed));
@@ -158,8 +162,23 @@ impl<'a> RequirementHost<'a> {
         instances: &[&'a Instance],
     ) -> Self {
         let requirements = instances.iter().flat_map(|instance| instance.requirements.iter());
-        let allowed_programs = packages::given(requirements.chain(declared.supervisor_requirements()));
+        let allowed_programs = packages::given(requirements.chain(declared.own_requirements()));
         Self { declared, observed, provides: provide::may(input, &declared.name), allowed_programs }
+    }
+
+    /// An interpreter that was not looked up has no result, and a missing usual one has that of its `command`.
+    fn checks(
+        &self,
+        requirements: &[HostRequirement],
+        run_as: Option<&RunAs>,
+    ) -> impl Iterator<Item = CheckedRequirement> {
+        let has_result = |requirement: &&HostRequirement| match &requirement.kind {
+            RequirementKind::Python { path, .. } => {
+                self.observed.facts.pythons.get(path).is_some_and(|version| version.is_some() || path != USUAL_PYTHON)
+            }
+            _ => true,
+        };
+        requirements.iter().filter(has_result).map(move |requirement| self.check(requirement, run_as))
     }
 
     fn check(&self, requirement: &HostRequirement, run_as: Option<&RunAs>) -> CheckedRequirement {
@@ -183,7 +202,7 @@ impl<'a> RequirementHost<'a> {
             wants: kind.wants(),
             has,
             can_be_allowed: can_be_provided && !is_allowed,
-            topic: RequirementTopic::of(kind),
+            topic: RequirementTopic::of(kind, &self.observed.facts),
         }
     }
 
@@ -220,6 +239,11 @@ impl<'a> RequirementHost<'a> {
             RequirementKind::Command { name, .. } => {
                 switch(facts.commands.get(name).copied(), true, ["not there", "there"])
             }
+            RequirementKind::Python { path, at_least } => match facts.pythons.get(path) {
+                None => unknown(),
+                Some(None) => (missing, "no working Python".to_owned()),
+                Some(Some(version)) => (state(version >= at_least), version.to_string()),
+            },
             // A service that changes to another user loses the right of root.
             RequirementKind::RawSockets if !self.declared.account(run_as).is_empty() => {
                 (missing, "services run as another user".to_owned())
@@ -291,6 +315,10 @@ pub(super) fn judge(checks: &[RequirementCheck], steps: &[Step], safety: &mut Sa
         .iter()
         .filter_map(|step| if let StepKind::Supervise { host } = &step.kind { Some(host) } else { None })
         .collect();
+    let prepared: BTreeSet<&HostName> = steps
+        .iter()
+        .filter_map(|step| if let StepKind::Prepare { host, .. } = &step.kind { Some(host) } else { None })
+        .collect();
     let assembled: BTreeSet<(&HostName, &String)> = steps
         .iter()
         .filter_map(
@@ -308,6 +336,11 @@ pub(super) fn judge(checks: &[RequirementCheck], steps: &[Step], safety: &mut Sa
             RequirementTopic::Programs { software, .. } | RequirementTopic::Glibc(software) => {
                 check.hosts.iter().any(|host| software.keys().any(|folder| assembled.contains(&(host, folder))))
             }
+            RequirementTopic::Program { .. } if check.by.is_empty() => {
+                steps.iter().filter_map(|step| step.kind.host()).any(|host| check.hosts.contains(host))
+            }
+            // The script for the boot names the supervisor's interpreter.
+            RequirementTopic::Python { .. } if check.hosts.iter().any(|host| prepared.contains(host)) => true,
             _ => starts_supervisor() || starts_instance(),
         }
     };

@@ -3,7 +3,7 @@
 use super::Safety;
 use crate::desired::{DesiredHost, Supervisor, Supervisord};
 use crate::inventory::{HostObservation, SupervisorObservation};
-use crate::model::{Digest, HostName, RoleId, TransportKind};
+use crate::model::{Digest, HostName, RoleId, TransportKind, fold};
 use crate::plan::{PlanInput, Refusal};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -12,6 +12,7 @@ pub(in crate::plan) fn judge(input: &PlanInput<'_>, safety: &mut Safety) {
     ports(input, safety);
     memory(input, safety);
     supervisors(input, safety);
+    warn_without_boot(input, safety);
     privileges(input, safety);
     capabilities(input, safety);
     super::users::judge(input, safety);
@@ -127,6 +128,18 @@ fn supervisors(input: &PlanInput<'_>, safety: &mut Safety) {
             warn_of_older(name, own, &observed.supervisor, safety);
         }
     }
+}
+
+/// Sandbox hosts are not meant to outlast a reboot.
+fn warn_without_boot(input: &PlanInput<'_>, safety: &mut Safety) {
+    let remote = input.platform.hosts.values().filter(|host| host.transport == TransportKind::Ssh && !host.idle);
+    let hosts: Vec<&DesiredHost> = remote.filter(|host| host.boot.is_none()).collect();
+    let Some(supervisor) = hosts.first().map(|host| host.supervisor.kind().word()) else { return };
+    let message = format!(
+        "{}: after a reboot no service starts; write `supervisor \"{supervisor}\" boot=#true` into `cluster`",
+        fold::hosts(hosts.iter().map(|host| &host.name))
+    );
+    safety.warn("boot", message);
 }
 
 /// A running supervisord is never restarted: that would end the instances under it. So it may be older than declared.

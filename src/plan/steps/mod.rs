@@ -4,6 +4,7 @@
 pub(super) mod backups;
 pub(super) mod deletions;
 pub(super) mod descriptions;
+mod network;
 pub(super) mod provide;
 pub(super) mod releases;
 pub(super) mod round;
@@ -54,6 +55,7 @@ impl AllRounds {
         let mut sequence = Sequence::default();
         sequence.group(unfinished_destroy::cancel(input));
         sequence.group(provide::packages(input, changes));
+        sequence.group(network::try_paths(input, self.disturbing.drafts(), safety));
         sequence.append(self.staging);
         let is_described = self.keeps_description
             || (descriptions::is_staged(input)

@@ -31,7 +31,7 @@ pub(in crate::plan) fn packages(input: &PlanInput<'_>, changes: &[Change]) -> Ve
     changes.iter().filter_map(draft).collect()
 }
 
-/// The packages that selected instances or the supervisor need.
+/// The packages that selected instances or the host itself need.
 fn needed_packages(
     input: &PlanInput<'_>,
     host: &HostName,
@@ -40,8 +40,8 @@ fn needed_packages(
     let instances = input.platform.declared.values().filter(|instance| instance.id.host == *host);
     let selected = instances.filter(|instance| input.selects(instance));
     let of_instances = selected.flat_map(|instance| instance.requirements.iter());
-    let of_supervisor = input.platform.hosts.get(host).map(DesiredHost::supervisor_requirements).unwrap_or_default();
-    let requirements = of_instances.chain(of_supervisor);
+    let of_host = input.platform.hosts.get(host).into_iter().flat_map(DesiredHost::own_requirements);
+    let requirements = of_instances.chain(of_host);
     let needed: BTreeSet<&str> = requirements.filter_map(|requirement| requirement.kind.program()).collect();
     let mut packages = packages.clone();
     for programs in packages.values_mut() {

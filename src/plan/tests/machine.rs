@@ -32,6 +32,8 @@ pub(crate) fn desired_host(at: &str) -> DesiredHost {
         boot: None,
         idle: false,
         carries_description: true,
+        python: None,
+        tools: Vec::new(),
         prefix,
     }
 }

@@ -51,6 +51,7 @@ fn supervised(platform: &Platform) -> Inventory {
             units: here.map(unit).chain([own]).collect(),
             enabled: true,
             script: Some(Digest::of(boot.script.as_bytes())),
+            ..InitObservation::default()
         };
     }
     for id in platform.declared.keys() {

@@ -1,8 +1,10 @@
 //! Small clusters for tests: declared in Rust, and observed as if they had been converged.
 
 mod gate;
+mod module;
 mod seen;
 
+pub(crate) use module::module;
 pub(crate) use seen::{at, kill, not_ready, of, process};
 
 use super::machine::desired_host;
@@ -13,8 +15,8 @@ use crate::inventory::{
     ServiceObservation, SoftwareObservation, SupervisorObservation, Verdict,
 };
 use crate::model::{
-    Bundle, Digest, Expr, Hook, HostName, HostRequirements, InstanceId, Module, ModuleName, Name, OnChange, Per,
-    ReleaseNotes, Repair, RoleId, Rolling, Rollout, ServiceName, Settled, Strategy, SupervisorKind, TierNames, Version,
+    Bundle, Digest, Expr, Hook, HostName, InstanceId, Module, ModuleName, Name, OnChange, Repair, RoleId, Rollout,
+    ServiceName, Settled, Strategy, SupervisorKind, TierNames, Version,
 };
 use gate::{gate, probe};
 use std::collections::{BTreeMap, BTreeSet};
@@ -43,89 +45,6 @@ fn spanned<T>(value: T) -> Spanned<T> {
 
 pub(crate) fn expr(text: &str) -> Expr {
     Expr(spanned(text.to_owned()))
-}
-
-/// A module with a `ready` and a `healthy` gate, rolled one by one.
-pub(crate) fn module(module: &str) -> Module {
-    Module {
-        name: spanned(ModuleName::new(module).expect(module)),
-        doc: String::new(),
-        changes_after: Vec::new(),
-        continues: None,
-        tools: indexmap::IndexMap::default(),
-        logs: crate::model::LogFormat::default(),
-        requires: vec![],
-        params: indexmap::IndexMap::default(),
-        artifact: None,
-        plugins: None,
-        files: vec![],
-        templates: indexmap::IndexMap::default(),
-        free_config: None,
-        exports: None,
-        client: crate::model::ClientSpec::default(),
-        port_security: Vec::new(),
-        uses: Vec::new(),
-        brings: Vec::new(),
-        needs: Vec::new(),
-        logins: Vec::new(),
-        provides: Vec::new(),
-        heartbeats: None,
-        backup: None,
-        status_values: Vec::new(),
-        silences: Vec::new(),
-        metrics: None,
-        alerts: Vec::new(),
-        collects_metrics: None,
-        folders: crate::model::ModuleFolders::default(),
-        service_owned: vec!["keys".to_owned()],
-        live: Vec::new(),
-        connection: None,
-        tls: None,
-        process: None,
-        decodes_secrets: false,
-        has_ships_logs_node: false,
-        ordinal: None,
-        tier: None,
-        order: TierNames::default(),
-        after: vec![],
-        compat: vec![],
-        refusals: crate::model::DeclarationRules::default(),
-        host: HostRequirements::default(),
-        settings: indexmap::IndexMap::default(),
-        ready: Some(gate(60)),
-        healthy: Some(gate(600)),
-        converged: None,
-        faults: vec![],
-        safe_to_stop: vec![],
-        quorum: None,
-        by_file: false,
-        strategy: Strategy::Rolling,
-        import: None,
-        adopt: None,
-        rolling: Rolling {
-            max_unavailable: 1.into(),
-            per: Per::Instance,
-            stops_together: false,
-            last: vec![],
-            before_stop: vec![],
-            after_ready: vec![],
-            after_healthy: vec![],
-            no_return: None,
-            no_return_of_files: None,
-        },
-        phases: Vec::new(),
-        drain: None,
-        settled: vec![],
-        overrides: crate::model::Overrides::default(),
-        status: vec![],
-        zone_help: None,
-        singleton: None,
-        progress: Vec::new(),
-        consequences: Vec::new(),
-        release: ReleaseNotes::default(),
-        jobs: indexmap::IndexMap::default(),
-        upgrade: crate::model::Upgrade::default(),
-    }
 }
 
 /// A service with voters of which the leader goes last.
@@ -253,6 +172,7 @@ pub(crate) fn platform_of(roles: &[RoleSpec]) -> Platform {
         secrets,
         jobs,
         metrics_files: BTreeMap::new(),
+        clients: Vec::new(),
         accepted,
         file_conflicts: declared,
         objections: BTreeMap::new(),

@@ -137,6 +137,16 @@ async fn only_a_valid_certificate_of_the_ca_for_the_name_is_accepted() {
 }
 
 #[tokio::test]
+async fn a_self_signed_certificate_is_accepted_only_if_it_is_trusted_itself_and_has_the_name() {
+    // As `openssl req -x509` makes it: a CA, without alternative names.
+    let (own, namesake) = (ca("store.example"), ca("store.example"));
+    let port = https((own.pem(), own.key().serialize_pem()), None).await;
+    assert!(over_tls(port, "store.example", &own.pem()).await.holds());
+    unknown(&over_tls(port, "other.example", &own.pem()).await, "is that of a CA");
+    unknown(&over_tls(port, "store.example", &namesake.pem()).await, "is that of a CA");
+}
+
+#[tokio::test]
 async fn a_probe_goes_to_the_address_of_the_connection() {
     let port = super::support::http("200 OK", "{}").await;
     let ready_at = async |address: &str| {

@@ -119,6 +119,8 @@ pub(super) fn module() -> Module {
         exports: None,
         client: crate::model::ClientSpec::default(),
         port_security: Vec::new(),
+        inbound: Vec::new(),
+        outbound: None,
         uses: Vec::new(),
         folders: crate::model::ModuleFolders::default(),
         service_owned: Vec::new(),
@@ -195,6 +197,7 @@ pub(super) fn platform_of(module: Module, ports: &[u16]) -> Platform {
         secrets: BTreeMap::new(),
         jobs: Vec::new(),
         metrics_files: BTreeMap::new(),
+        clients: Vec::new(),
         accepted: BTreeMap::new(),
         file_conflicts: crate::model::FileConflicts::default(),
         objections: BTreeMap::new(),
@@ -225,6 +228,8 @@ fn host(name: &HostName) -> DesiredHost {
         boot: None,
         idle: false,
         carries_description: true,
+        python: None,
+        tools: Vec::new(),
     }
 }
 

@@ -55,6 +55,7 @@ fn gates_that_held_have_passed_with_the_time_that_they_took() {
 #[test]
 fn the_test_report_shows_a_failed_gate_with_its_details() {
     let bundle = FailureReport {
+        network: Vec::new(),
         step: StepId("roll db@node2".into()),
         subject: instance("node2"),
         action: Some(ActionKind::AwaitReady),

@@ -9,7 +9,7 @@ use super::settings::SshSettings;
 use crate::inventory::printable;
 use crate::remote::Stream;
 use russh::client::{Config, Handle};
-use russh::{AlgorithmKind, Preferred, cipher, compression};
+use russh::{AlgorithmKind, Preferred, cipher, compression, kex};
 use std::borrow::Cow;
 use std::io;
 use std::pin::Pin;
@@ -27,6 +27,17 @@ const CIPHERS: &[cipher::Name] = &[
     cipher::AES_256_CTR,
     cipher::AES_192_CTR,
     cipher::AES_128_CTR,
+];
+
+/// The key exchanges that are cheap for the controller. They come before the others of russh, whose groups of 8192 bits take
+/// a second of its processor for each connection. A host in FIPS mode has only the NIST curves and such groups.
+const CHEAP_EXCHANGES: &[kex::Name] = &[
+    kex::MLKEM768X25519_SHA256,
+    kex::CURVE25519,
+    kex::CURVE25519_PRE_RFC_8731,
+    kex::ECDH_SHA2_NISTP256,
+    kex::ECDH_SHA2_NISTP384,
+    kex::ECDH_SHA2_NISTP521,
 ];
 
 /// A connection after the login.
@@ -79,8 +90,11 @@ pub(super) async fn connect(
 
 fn config(settings: &SshSettings, known: &KnownHosts) -> Config {
     let names = &settings.trust.names;
+    let usual_exchanges = Preferred::DEFAULT.kex;
+    let other_exchanges = usual_exchanges.iter().filter(|name| !CHEAP_EXCHANGES.contains(name));
     Config {
         preferred: Preferred {
+            kex: CHEAP_EXCHANGES.iter().chain(other_exchanges).copied().collect(),
             key: Cow::Owned(known.kinds(names)),
             host_key_certificates: Cow::Owned(known.certificate_kinds(names)),
             cipher: Cow::Borrowed(CIPHERS),

@@ -128,7 +128,9 @@ impl Resolver {
             preset.proxy_jump = Some(hops(&jumps.replace(' ', "")).map_err(why)?);
             preset.proxy_command = Some("none".to_owned());
         }
-        let configured = self.config.find(&self.operator, ConfigTarget { name, address }, preset)?;
+        let address = options.host.as_deref().unwrap_or(address);
+        let target = ConfigTarget { name, address };
+        let configured = self.config.find(&self.operator, target, preset)?;
         let identity = options.identity.as_deref().map(|file| self.operator.own_path(file));
         let settings = self.settings(name, &configured, identity, options, MOST_JUMPS)?;
         let replaced = (settings.host != address && configured.host_name.is_some()).then(|| address.to_owned());

@@ -11,7 +11,10 @@ const REFUSALS: &[(&str, SudoRefusal)] = &[
     ("terminal is required to read the password", SudoRefusal::Password),
     ("is not in the sudoers file", SudoRefusal::NotAllowed),
     ("is not allowed to", SudoRefusal::NotAllowed),
-    ("may not run sudo", SudoRefusal::NotAllowed),
+    ("may not run", SudoRefusal::NotAllowed),
+    // These two are from sudo-rs.
+    ("interactive authentication is required", SudoRefusal::Password),
+    ("I'm afraid I can't do that", SudoRefusal::NotAllowed),
     ("not found", SudoRefusal::Missing),
     ("No such file", SudoRefusal::Missing),
     ("no new privileges", SudoRefusal::Sealed),

@@ -253,6 +253,10 @@ fn process(page: &mut ExplainPage, module: &Module) {
         let verb = if need.wish { "wishes" } else { "needs" };
         page.line(2, &format!("{verb} {} {} on the host{when}", need.kind.name(), need.kind.wants()));
     }
+    for python in &module.host.pythons {
+        let (path, when) = (inline(&python.path), page.when_some(python.when.as_ref()));
+        page.line(2, &format!("needs Python {} or later at {path} on the host{when}", python.oldest()));
+    }
     if let Some(memory) = &module.host.memory {
         page.line(2, &format!("takes {} bytes of memory", inline(memory)));
     }

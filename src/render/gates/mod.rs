@@ -5,7 +5,7 @@ mod text;
 use super::step_group::GroupKind;
 use super::step_groups::step_groups;
 use crate::desired::Platform;
-use crate::inventory::{GateAnswer, printable};
+use crate::inventory::{GateAnswer, NetworkReport, printable};
 use crate::model::{InstanceId, ServiceName};
 use crate::plan::{Outcome, Plan, Refusal};
 use serde::Serialize;
@@ -26,6 +26,9 @@ pub struct Gates {
     pub refusals: Vec<Refusal>,
     /// The services, by name.
     pub services: Vec<ServiceGates>,
+    /// The paths between running instances; absent if there is none to try.
+    #[serde(skip_serializing_if = "NetworkReport::is_empty")]
+    pub network: NetworkReport,
     /// The outcome of that plan.
     #[serde(skip)]
     pub outcome: Outcome,
@@ -84,7 +87,14 @@ pub fn gates(platform: &Platform, plan: &Plan, answers: &BTreeMap<ServiceName, V
     // This plan always has changes: it restarts everything.
     let outcome = if plan.outcome() == Outcome::Changes { Outcome::Nothing } else { plan.outcome() };
     let passes = outcome == Outcome::Nothing && services.iter().all(|service| service.passes);
-    Gates { cluster: platform.cluster.to_string(), passes, refusals: plan.refusals.clone(), services, outcome }
+    Gates {
+        cluster: platform.cluster.to_string(),
+        passes,
+        refusals: plan.refusals.clone(),
+        services,
+        network: NetworkReport::default(),
+        outcome,
+    }
 }
 
 fn state(answer: &GateAnswer) -> GateState {
@@ -98,15 +108,15 @@ fn state(answer: &GateAnswer) -> GateState {
 }
 
 impl Gates {
+    /// With the paths of the network, which block like a gate.
+    pub fn with_network(self, network: NetworkReport) -> Self {
+        Self { passes: self.passes && network.blocking().next().is_none(), network, ..self }
+    }
+
     /// As indented JSON with a final line end.
     pub fn json(&self) -> String {
         // Plain data with text keys: it always serialises.
         let text = serde_json::to_string_pretty(self).unwrap_or_default();
         super::printable_json(&text) + "\n"
-    }
-
-    /// The gates that do not hold.
-    fn blocking(&self) -> impl Iterator<Item = &GateState> {
-        self.services.iter().flat_map(|service| &service.gates).filter(|gate| !gate.holds)
     }
 }

@@ -1,10 +1,10 @@
 //! The gates as text. Those that would block a rollout have their answers.
 
 use super::{GateState, Gates, ServiceGates};
-use crate::inventory::printable;
+use crate::inventory::{NetworkFault, NetworkReport, printable};
 use crate::model::InstanceId;
 use crate::render::style::{Style, Tone, wrapped};
-use crate::render::{fold, words};
+use crate::render::{fold, network_faults, words};
 use std::fmt::Write as _;
 
 /// Longest text of a rule.
@@ -28,6 +28,7 @@ impl Gates {
             text.push_str(&section(service, style, width));
             text.push('\n');
         }
+        text.push_str(&network_section(&self.network, style));
         for refusal in &self.refusals {
             let message = printable(&refusal.message_with_place(), RULE);
             let (tone, word, help) = match &refusal.waived {
@@ -53,7 +54,7 @@ impl Gates {
         if self.passes {
             return "a rollout would pass now".to_owned();
         }
-        let mut parts = Vec::new();
+        let mut parts = Vec::from_iter(self.network.blocking().next().map(|_| "the network".to_owned()));
         for service in self.services.iter().filter(|service| !service.passes) {
             let mut gates: Vec<&str> = Vec::new();
             for gate in service.gates.iter().filter(|gate| !gate.holds) {
@@ -69,12 +70,30 @@ impl Gates {
                 rules.push(refusal.name.as_str());
             }
         }
-        let by =
-            if self.blocking().next().is_some() { format!("blocked by {}", words::and(&parts)) } else { String::new() };
+        let by = if parts.is_empty() { String::new() } else { format!("blocked by {}", words::and(&parts)) };
         let refused = if rules.is_empty() { String::new() } else { format!("refused: {}", rules.join(", ")) };
         let both: Vec<String> = [refused, by].into_iter().filter(|part| !part.is_empty()).collect();
         format!("a rollout would not pass now: {}", both.join("; "))
     }
+}
+
+fn network_section(report: &NetworkReport, style: Style) -> String {
+    if report.is_empty() {
+        return String::new();
+    }
+    let blocking: Vec<NetworkFault> = report.blocking().cloned().collect();
+    let open = format!("{} open", words::count(report.open, "path"));
+    let (tone, verdict) = match (blocking.is_empty(), report.unproven.is_empty()) {
+        (false, _) => (Tone::Bad, "would block a rollout".to_owned()),
+        (true, false) if report.open == 0 => (Tone::Changed, "not proven".to_owned()),
+        (true, false) => (Tone::Changed, format!("{open}, others not proven")),
+        (true, true) => (Tone::Added, open),
+    };
+    let mut text = format!("{}: {}\n", style.paint(Tone::Strong, "network"), style.paint(tone, &verdict));
+    for line in network_faults(&blocking).into_iter().chain(network_faults(&report.unproven)) {
+        _ = writeln!(text, "  {line}");
+    }
+    text + "\n"
 }
 
 fn section(service: &ServiceGates, style: Style, width: usize) -> String {

@@ -103,6 +103,8 @@ impl Lab {
             units: "es_cluster-lab:node1".to_owned(),
             idle: false,
             carries_description: true,
+            python: None,
+            tools: Vec::new(),
             boot: None,
             prefix: prefix.clone(),
         };

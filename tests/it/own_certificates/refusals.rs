@@ -68,7 +68,7 @@ fn a_certificate_that_cannot_work_is_refused_and_one_that_runs_is_warned_of() {
         ("other-name.pem", "ec.key", "root.crt", "name", "not valid for 127.0.81.11: it names other.example.com"),
         ("client-only.pem", "ec.key", "root.crt", "usage", "lacks serverAuth"),
         ("server-only.pem", "ec.key", "root.crt", "usage", "lacks clientAuth"),
-        ("self-signed.pem", "ec.key", "self-signed.pem", "usage", "is that of a CA"),
+        ("self-signed.pem", "ec.key", "root.crt", "chain", "is not trusted"),
         ("rsa.crt", "rsa.key", "root.crt", "chain", "its issuer CN=intermediate,O=forms is not trusted"),
         ("rsa.pem", "rsa.key", "other-root.crt", "chain", "its issuer CN=root,O=forms is not trusted"),
         ("rsa.pem", "rsa.key", "namesake.crt", "chain", "another CA with the same name"),
@@ -95,6 +95,11 @@ fn dates_are_compared_with_the_time_of_the_observation() {
     assert!(has(own.not_after + 1, "the certificate in `rsa.crt` expired at 20"));
     assert!(has(ca.not_after + 1, "CN=intermediate,O=forms in `intermediate.crt` expired"));
     assert!(has(own.not_before - 1, "the certificate in `rsa.crt` is not valid before"));
+}
+
+#[test]
+fn a_certificate_of_openssl_req_x509_may_be_its_own_ca() {
+    assert_eq!(findings(&platform("kafka", &files("self-signed.pem", "ec.key", "self-signed.pem"))), [""; 0]);
 }
 
 #[test]

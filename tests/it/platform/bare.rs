@@ -34,6 +34,8 @@ pub(crate) fn bare_module(name: &str) -> Module {
         exports: None,
         client: es_cluster::model::ClientSpec::default(),
         port_security: Vec::new(),
+        inbound: Vec::new(),
+        outbound: None,
         uses: Vec::new(),
         folders: es_cluster::model::ModuleFolders::default(),
         service_owned: vec![],

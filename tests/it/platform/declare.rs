@@ -172,6 +172,8 @@ fn desired_host(name: HostName, spec: &Spec) -> DesiredHost {
         },
         idle: false,
         carries_description: true,
+        python: None,
+        tools: Vec::new(),
         boot: spec.boot.then(|| Boot { script: format!("start {}", spec.systemd), unit: "[Service]".to_owned() }),
         prefix,
     }
@@ -222,6 +224,7 @@ pub(crate) fn declare(spec: &Spec) -> Platform {
         running_elsewhere: BTreeMap::new(),
         external: BTreeMap::new(),
         metrics_files: BTreeMap::new(),
+        clients: Vec::new(),
     };
     let runtime = software("runtime", spec.runtime);
     for (index, service) in spec.services.iter().enumerate() {

@@ -1,6 +1,6 @@
 //! The planner's rules about CAs.
 
-use super::cases::{Case, of};
+use super::cases::{Case, at, of};
 use es_cluster::certificates::Certificate;
 use es_cluster::desired::{CertificateOrigin, CertificateSubject, DeclaredCa, InstanceTls, Platform};
 use es_cluster::inventory::{TlsFiles, TlsObservation};
@@ -54,6 +54,11 @@ pub(super) fn cases() -> Vec<Case> {
         Case::new("a CA that has expired would sign", Refusal::CA_EXPIRED).when(|platform, inventory| {
             inventory.observed_at = Some(NOW);
             declare(platform, &self_signed("old", 2029));
+        }),
+        Case::new("a new certificate for a host whose clock is behind", Refusal::CLOCK).when(|platform, inventory| {
+            inventory.observed_at = Some(NOW);
+            declare(platform, &self_signed("new", 2040));
+            at(inventory, "node1").facts.clock_ahead = Some(-7200);
         }),
         Case::new("a first certificate of a CA that another instance does not trust", Refusal::CA_CHANGE).when(
             |platform, inventory| {

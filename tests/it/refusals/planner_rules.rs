@@ -21,6 +21,19 @@ fn again(asked: Request, target: &'static str) -> impl Fn(&Platform) -> PlanOpti
     move |platform| PlanOptions { request: Some(asked), ..only(target, platform) }
 }
 
+fn new_broker_on_loopback() -> Case {
+    let mut named = usual();
+    named.instead.push((crate::effects::HOSTS.to_owned(), r#"address="node[1-6]""#.to_owned()));
+    Case::new("a new broker on a name that means loopback", Refusal::HOST_NAME).declaring(&named).when(
+        |_, inventory| {
+            let host = at(inventory, "node2");
+            host.instances.remove("kafka");
+            host.facts.addresses.names.insert("node2".to_owned(), "127.0.1.1".parse().ok());
+            host.facts.addresses.reachable = "10.0.0.2".parse().ok();
+        },
+    )
+}
+
 /// A case with a hand-started process, and a reason against taking it over.
 fn adopted(rule: &str, name: &'static str, adoption: Adoption) -> Case {
     Case::new(rule, name)
@@ -169,6 +182,7 @@ pub(super) fn cases() -> Vec<Case> {
             host.software.clear();
             host.facts.free = Some(1 << 20);
         }),
+        new_broker_on_loopback(),
         new_redis("x86 programs on an ARM host", Refusal::PROCESSOR, "aarch64", glibc("2.36")),
         new_redis("a processor that can't be declared", Refusal::PROCESSOR, "ppc64le", glibc("2.36")),
         new_redis("a glibc that is too old", Refusal::GLIBC, "x86_64", glibc("2.28")),

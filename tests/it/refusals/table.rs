@@ -7,7 +7,7 @@ use crate::modules::shipped_modules;
 use es_cluster::desired::FilePlace;
 use es_cluster::expr;
 use es_cluster::inventory::{HostFacts, Verdict};
-use es_cluster::model::{Module, Per, RequirementKind, SafetyRule, Strategy, Version};
+use es_cluster::model::{Module, Per, RequirementKind, SafetyRule, Strategy, USUAL_PYTHON, Version};
 use es_cluster::plan::Refusal;
 use serde_json::json;
 use std::sync::{Arc, LazyLock};
@@ -304,14 +304,25 @@ fn needs(module: &Arc<Module>, found: &mut Found) {
     let limit = module.process.as_ref().and_then(|process| process.limits.nofile);
     let limit = limit.map(|least| ("limits", RequirementKind::OpenFiles(least), true));
     let host = module.host.needs.iter().map(|need| ("needs", need.kind.clone(), need.wish));
-    for (word, kind, wish) in host.chain(limit) {
+    let python =
+        module.host.pythons.first().and_then(|python| Some(("needs", python.kind(USUAL_PYTHON.to_owned())?, false)));
+    for (word, kind, wish) in host.chain(limit).chain(python) {
         let role = module.name.as_str().to_owned();
         let by = (role.clone(), kind.wants());
         let case = Case::new(format!("{role} {word} {}", kind.name()), kind.name());
+        let has_param = |name: &str| module.params.keys().any(|param| param.as_str() == name);
+        let with = |case: Case, line: &str| case.declaring(&ClusterText::default().role(&role, line));
         let case = match kind {
-            RequirementKind::LockedMemory => case.declaring(&ClusterText::default().role(&role, "memory-lock #true;")),
-            RequirementKind::Command { .. } if module.params.keys().any(|param| param.as_str() == "lifecycle") => {
-                case.declaring(&ClusterText::default().role(&role, "lifecycle \"fixtures/effects/policies/\";"))
+            RequirementKind::LockedMemory => with(case, "memory-lock #true;"),
+            RequirementKind::Python { .. } if has_param("lifecycle") => {
+                with(case, "lifecycle \"fixtures/effects/policies/\";")
+            }
+            RequirementKind::Python { .. } if has_param("keep") => {
+                let mut text = ClusterText::default().role(&role, "keep \"30d\";");
+                // A shipper has indices only without Kafka.
+                text.instead
+                    .extend((role == "shipper").then(|| ("    kafka on=".to_owned(), "    /-kafka on=".to_owned())));
+                case.declaring(&text)
             }
             _ => case,
         };
@@ -354,6 +365,7 @@ fn less(kind: &RequirementKind) -> HostFacts {
         RequirementKind::NoHugePages => facts.huge_pages = Some(true),
         RequirementKind::Command { name, .. } => facts.commands = [(name.clone(), false)].into(),
         RequirementKind::LockedMemory => facts.locked_memory = Some(false),
+        RequirementKind::Python { path, .. } => facts.pythons = [(path.clone(), Version::parse("3.6.8").ok())].into(),
         RequirementKind::RawSockets => facts.raw_sockets = Some(false),
     }
     facts

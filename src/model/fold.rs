@@ -1,6 +1,6 @@
 //! Short lists of names: `node[1-3,5]`, `coord@node[1-3]`. A long list ends with how many more there are.
 
-use crate::model::{HostName, InstanceId, RoleId};
+use crate::primitives::{HostName, InstanceId, RoleId};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Longest list that is shown completely, in ranges or names.

@@ -1,0 +1,65 @@
+//! The network in a run: the step before a change, and the search for the cause of a failed gate.
+
+use super::NetworkCheck;
+use crate::apply::report::{Cause, EventSubject, StepError};
+use crate::apply::run::Run;
+use crate::desired::{InboundPort, NetworkPath};
+use crate::inventory::NetworkFault;
+use crate::model::{InstanceId, ServiceName, TransportKind};
+use crate::plan::ActionKind;
+use std::collections::BTreeSet;
+
+impl Run<'_> {
+    /// Tries the paths that begin or end at these instances, with a listener on each port that has none yet.
+    pub(crate) async fn try_paths(&self, instances: &[InstanceId]) -> Result<(), StepError> {
+        let check = NetworkCheck::new(self.platform, self.inventory, self.connections);
+        let new: BTreeSet<&InstanceId> = instances.iter().collect();
+        let is_wanted = |path: &NetworkPath<'_>| check.ends_of(path).any(|id| new.contains(id));
+        let needs_listener = |port: &InboundPort| {
+            let running = self.platform.running_elsewhere.get(&port.instance);
+            let is_new = running.is_some_and(|running| !running.ports.values().any(|old| *old == port.bound.port));
+            is_new || !check.runs(&port.instance)
+        };
+        let report = check.try_paths(is_wanted, needs_listener).await;
+        for NetworkFault { message, help } in &report.unproven {
+            self.warn(EventSubject::Network {}, format!("{message}; {help}")).await;
+        }
+        let faults: Vec<NetworkFault> = report.blocking().cloned().collect();
+        let Some(first) = faults.first() else { return Ok(()) };
+        let why = first.message.clone();
+        Err(StepError::new(Cause::Network(faults), why))
+    }
+
+    /// The closed paths that can explain a failed gate: those from the service, and those of the lines that it is judged by.
+    pub(crate) async fn closed_paths_behind(
+        &self,
+        subject: &EventSubject,
+        action: Option<ActionKind>,
+    ) -> Vec<NetworkFault> {
+        let service = match subject {
+            EventSubject::Service(service) => Some(service),
+            EventSubject::Instance(id) => self.platform.declared.get(id).map(|instance| &instance.service),
+            EventSubject::Host(_) | EventSubject::Network {} => None,
+        };
+        let has_network = self.platform.hosts.values().any(|host| host.transport == TransportKind::Ssh);
+        let Some(service) = service.filter(|_| has_network) else { return Vec::new() };
+        let mut services = self.services_of_flow();
+        if action != Some(ActionKind::AwaitHeartbeats) && !services.contains(service) {
+            services.clear();
+        }
+        services.insert(service);
+        let check = NetworkCheck::new(self.platform, self.inventory, self.connections);
+        let is_source =
+            |id: &InstanceId| self.platform.declared.get(id).is_some_and(|one| services.contains(&one.service));
+        let is_wanted =
+            |path: &NetworkPath<'_>| is_source(path.source) && check.ends_of(path).all(|id| self.is_installed(id));
+        check.try_paths(is_wanted, |_| false).await.closed
+    }
+
+    /// The services that write, carry and forward heartbeats.
+    fn services_of_flow(&self) -> BTreeSet<&ServiceName> {
+        let Some(flow) = self.platform.flow() else { return BTreeSet::new() };
+        let carriers = flow.senders.values().flat_map(|sender| &sender.carriers).map(|carrier| &carrier.service);
+        carriers.chain(flow.forwarders.iter().chain([&flow.service]).map(|service| &service.name)).collect()
+    }
+}

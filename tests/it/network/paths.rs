@@ -1,0 +1,139 @@
+//! The paths of the network in runs and in `esplan gates`, on simulated hosts.
+
+use super::{HOSTS, ROLES, declared, host};
+use crate::platform::drive::{Applied, How, apply_plan, converge, observe, paused, with_faults};
+use es_cluster::apply::try_network;
+use es_cluster::desired::{Platform, PortAddress};
+use es_cluster::host::ConnectEnd;
+use es_cluster::inventory::NetworkFault;
+use es_cluster::model::Name;
+use es_cluster::plan::{PlanInput, PlanOptions, StepKind, plan};
+use es_cluster::sim::{Behaviour, Effect, Faults, GenerationFault, SimCluster};
+use std::collections::{BTreeMap, BTreeSet};
+
+fn closed(sources: impl IntoIterator<Item = String>, address: &str, port: u16, end: ConnectEnd) -> Faults {
+    let to = PortAddress { address: address.to_owned(), port };
+    let closed_paths = sources.into_iter().map(|source| ((host(&source), to.clone()), end)).collect();
+    Faults { closed_paths, ..Faults::default() }
+}
+
+fn all_apps() -> impl Iterator<Item = String> {
+    (1..=40).map(|number| format!("app{number}"))
+}
+
+fn messages(faults: &[NetworkFault]) -> Vec<&str> {
+    faults.iter().map(|fault| fault.message.as_str()).collect()
+}
+
+fn tries_paths(applied: &Applied) -> bool {
+    applied.plan.steps.iter().any(|step| matches!(step.kind, StepKind::TryPaths { .. }))
+}
+
+fn starts_anything(applied: &Applied) -> bool {
+    applied.trace.iter().any(|traced| matches!(traced.effect, Effect::Start { .. }))
+}
+
+async fn running(platform: &Platform) -> SimCluster {
+    let cluster = SimCluster::new(platform, Behaviour::default(), 1);
+    converge(&cluster, platform, &How::default()).await.assert_done();
+    cluster
+}
+
+#[test]
+fn a_closed_path_stops_the_first_run_before_any_start() {
+    paused(async {
+        let platform = declared("", HOSTS, ROLES);
+        for (end, words) in [
+            (ConnectEnd::Silent, "no answer"),
+            (ConnectEnd::Refused, "the connection is refused"),
+            (ConnectEnd::Unreachable, "no route, or a firewall rejects it"),
+        ] {
+            let cluster = SimCluster::new(&platform, Behaviour::default(), 1);
+            with_faults(&cluster, closed(all_apps(), "10.0.0.2", 7000, end));
+            let applied = converge(&cluster, &platform, &How::default()).await;
+            let expected = format!("app[1-40] can't reach store@node2 at 10.0.0.2:7000: {words}");
+            assert_eq!(messages(&applied.failure().network), [expected]);
+            assert!(applied.failure().network[0].help.starts_with("esplan firewall node2"));
+            assert!(!starts_anything(&applied), "{}", applied.report());
+        }
+    });
+}
+
+#[test]
+fn a_waiver_starts_without_the_check() {
+    paused(async {
+        let platform = declared("", HOSTS, ROLES);
+        let cluster = SimCluster::new(&platform, Behaviour::default(), 1);
+        with_faults(&cluster, closed(all_apps(), "10.0.0.2", 7000, ConnectEnd::Silent));
+        let waivers = [(Name::new("network").expect("a name"), "opened later".to_owned())].into();
+        let (inventory, options) =
+            (observe(&cluster, &platform).await, PlanOptions { waivers, ..PlanOptions::default() });
+        let (plan, _) = plan(&PlanInput { platform: &platform, inventory: &inventory, options: &options });
+        assert_eq!(plan.refusals[0].waived.as_deref(), Some("opened later"));
+        apply_plan(&cluster, &platform, &inventory, plan, &How::default()).await.assert_done();
+    });
+}
+
+#[test]
+fn a_new_host_is_tried_before_anything_is_disturbed_and_a_restart_is_not() {
+    paused(async {
+        let cluster = running(&declared("", HOSTS, r#"store on="node[1-3]"; agent on="app[1-39]""#)).await;
+        let changed = r#"store on="node[1-3]" { note "second"; }"#;
+        let grown = declared("", HOSTS, &format!(r#"{changed}; agent on="app[1-40]""#));
+        cluster.declare(&grown);
+        with_faults(&cluster, closed(["app40".to_owned()], "10.0.0.1", 7000, ConnectEnd::Silent));
+        let applied = converge(&cluster, &grown, &How::default()).await;
+        assert_eq!(messages(&applied.failure().network), ["app40 can't reach store@node1 at 10.0.0.1:7000: no answer"]);
+        assert_eq!(applied.disturbed(), BTreeSet::new());
+
+        let restarted = declared("", HOSTS, &format!(r#"{changed}; agent on="app[1-39]""#));
+        cluster.declare(&restarted);
+        let applied = converge(&cluster, &restarted, &How::default()).await;
+        applied.assert_done();
+        assert!(!tries_paths(&applied) && starts_anything(&applied));
+    });
+}
+
+#[test]
+fn a_port_without_a_listener_is_neither_open_nor_closed() {
+    paused(async {
+        let platform = declared("", HOSTS, ROLES);
+        let cluster = running(&platform).await;
+        let sources = ["node1", "node2", "node3"].map(str::to_owned);
+        with_faults(&cluster, closed(sources, "10.0.0.2", 7001, ConnectEnd::Refused));
+        let report =
+            try_network(&platform, &observe(&cluster, &platform).await, &cluster, &PlanOptions::default()).await;
+        assert_eq!((report.open, report.blocking().count()), (40 * 3 + 4, 0));
+        let expected = "the path from node[1,3] to store@node2 is not proven: nothing listens at 10.0.0.2:7001";
+        assert_eq!(messages(&report.unproven), [expected]);
+    });
+}
+
+#[test]
+fn a_failed_gate_names_the_closed_paths_of_its_service() {
+    paused(async {
+        let cluster = running(&declared("", HOSTS, ROLES)).await;
+        let changed = declared("", HOSTS, r#"store on="node[1-3]" { note "second"; }; agent on="app[1-40]""#);
+        cluster.declare(&changed);
+        let mut faults = closed(["node3".to_owned()], "10.0.0.1", 7001, ConnectEnd::Silent);
+        faults.closed_paths.extend(closed(all_apps(), "10.0.0.2", 7000, ConnectEnd::Silent).closed_paths);
+        let stores = changed.declared.values().filter(|instance| instance.id.role.as_str() == "store");
+        faults.bad = stores.map(|instance| (instance.content_generation, GenerationFault::NeverReady)).collect();
+        with_faults(&cluster, faults);
+        let applied = converge(&cluster, &changed, &How::default()).await;
+        assert_eq!(messages(&applied.failure().network), ["node3 can't reach store@node1 at 10.0.0.1:7001: no answer"]);
+    });
+}
+
+#[test]
+fn the_paths_grow_in_step_with_the_fleet_and_cover_every_port_twice() {
+    for count in [25, 250] {
+        let hosts = format!(r#""node[1-{count}]" address="10.0.0.[1-{count}]""#);
+        let platform = declared("", &hosts, &format!(r#"store on="node[1-{count}]""#));
+        let network = platform.network();
+        let mut sources: BTreeMap<&PortAddress, usize> = BTreeMap::new();
+        network.paths().for_each(|path| *sources.entry(path.to).or_default() += 1);
+        assert!(sources.len() == count && sources.values().all(|tried| (2..=16).contains(tried)), "{sources:?}");
+        assert_eq!(network.paths().map(|path| path.source).collect::<BTreeSet<_>>().len(), count);
+    }
+}

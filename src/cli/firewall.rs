@@ -11,6 +11,10 @@ use crate::model::{HostName, fold};
 use crate::render::{self, FirewallRule};
 use core::net::IpAddr;
 use std::collections::BTreeSet;
+use std::time::Duration;
+
+/// Longest wait for the resolver of this machine.
+const RESOLVE_WITHIN: Duration = Duration::from_secs(15);
 
 /// Flags of `esplan firewall`.
 #[derive(Debug, Clone, clap::Args)]
@@ -146,8 +150,12 @@ fn address_of(host: &DesiredHost, inventory: &Inventory) -> Result<IpAddr, CliEr
 
 /// The addresses that this machine has for an external role.
 async fn addresses_of_external(address: &str) -> Result<Vec<IpAddr>, CliError> {
-    let found = tokio::net::lookup_host((address, 0)).await.map_err(|cause| {
-        CliError::with_help(format!("`{address}` has no address here: {cause}"), "write its IP address into `external`")
+    let answer = tokio::time::timeout(RESOLVE_WITHIN, tokio::net::lookup_host((address, 0))).await;
+    let found = answer.unwrap_or_else(|late| Err(late.into())).map_err(|cause| {
+        CliError::with_help(
+            format!("`{address}` can't be resolved here: {cause}"),
+            "write its IP address into `external`",
+        )
     })?;
     Ok(found.map(|socket| socket.ip()).collect())
 }

@@ -7,7 +7,7 @@ use super::software::ModuleSoftware;
 use super::supervisor::{self, SupervisordPaths, Supervisors};
 use super::{DesiredHost, Software, Supervisor, host_logs, host_requirements, systemd};
 use crate::diag::Diagnostics;
-use crate::model::{HostName, InstanceId, RunAs, SshOptions, TransportKind, sh_quote};
+use crate::model::{HostName, InstanceId, RunAs, SshOptions, TransportKind, sh_word};
 use core::net::IpAddr;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -40,15 +40,13 @@ impl DesiredHost {
         if self.transport == TransportKind::Local {
             return format!("sudo {command}");
         }
-        let is_plain = |text: &str| text.chars().all(|c| c.is_ascii_alphanumeric() || "@:/.,_-=~".contains(c));
-        let word = |text: &str| if is_plain(text) { text.to_owned() } else { sh_quote(text) };
         let SshOptions { host, user, port, identity, known_hosts, proxy_jump, sudo, .. } = &self.ssh;
         let known_hosts = known_hosts.as_ref().map(|file| format!("UserKnownHostsFile={file}"));
         let options = [("-p", port.map(|port| port.to_string())), ("-i", identity.clone()), ("-J", proxy_jump.clone())];
         let options = options.into_iter().chain([("-o", known_hosts), ("-l", user.clone())]);
         let mut words = vec!["ssh".to_owned()];
-        words.extend(options.filter_map(|(flag, value)| Some(format!("{flag} {}", word(&value?)))));
-        words.push(word(host.as_ref().unwrap_or(&self.address)));
+        words.extend(options.filter_map(|(flag, value)| Some(format!("{flag} {}", sh_word(&value?)))));
+        words.push(sh_word(host.as_ref().unwrap_or(&self.address)));
         // The manual's line in `sudoers` allows only this shell.
         words.push(if *sudo == Some(true) { format!("\"sudo /bin/sh -c '{command}'\"") } else { command.to_owned() });
         words.join(" ")

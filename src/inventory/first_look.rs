@@ -5,7 +5,6 @@ use super::facts::NEED_FUNCTIONS;
 use super::names::HostAddresses;
 use super::request::OBSERVE_FUNCTIONS;
 use crate::model::{script_with_functions, sh_quote};
-use std::fmt::Write as _;
 
 /// What `esplan init` learns of a host before it writes the file.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -18,10 +17,8 @@ pub struct FirstLook {
 
 /// The script for a [`FirstLook`] at a host that is to resolve these names.
 pub fn first_look_request(names: &[&str]) -> String {
-    let mut calls = String::from("say '[observation 1]'\nsay '[needs]'\nneed_addresses\n");
-    for name in names {
-        _ = writeln!(calls, "need_name {}", sh_quote(name));
-    }
+    let names: Vec<String> = names.iter().map(|name| sh_quote(name)).collect();
+    let mut calls = format!("say '[observation 1]'\nsay '[needs]'\nneed_addresses\nneed_names {}\n", names.join(" "));
     calls.push_str("is_root || ! sudo -n -- /bin/sh -c : >/dev/null 2>&1 || say sudo\nsay '[end]'\nflush\n");
     script_with_functions(&[OBSERVE_FUNCTIONS, NEED_FUNCTIONS].concat(), &calls)
 }

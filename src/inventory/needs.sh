@@ -80,7 +80,7 @@ need_clock() { told=$(date +%s 2>/dev/null) && say "clock $told"; }
 need_python() {
     told=
     if [ -f "$1" ] && [ -x "$1" ]; then
-        told=$(as_user 65534:65534 "$1" -V 2>&1 </dev/null)
+        told=$(as_user 65534:65534 timeout -s KILL 10 "$1" -V 2>&1 </dev/null)
         # Nothing is known of a program that this user can't start: that of a service may be able to.
         case $?:$told in 126:* | 127:* | *:setpriv:*) return 0 ;; esac
     fi
@@ -97,10 +97,10 @@ need_python() {
         done
     done
 }
-# need_name NAME: the addresses that a name has on this host. Nothing is said if the resolver does not answer in time.
+# need_name NAME: the addresses that a name has on this host. Fails if the resolver does not answer in time.
 need_name() {
     told=$(timeout 5 getent ahosts -- "$1" 2>/dev/null)
-    case $? in 0 | 2) ;; *) return 0 ;; esac
+    case $? in 0 | 2) ;; *) return 1 ;; esac
     addresses=
     set -f
     for word in $told; do
@@ -109,11 +109,12 @@ need_name() {
     set +f
     say "name $1$addresses"
 }
+# need_names NAME…: the same for several. A resolver that is silent once would take as long for each further name.
+need_names() { for name; do need_name "$name" || return 0; done; }
 # need_own_name NAME: the same for the host's own name. If other hosts can't use the result, also the addresses that they
 # may use: the one that SSH has come in at, which sudo hides, and those of the interfaces.
 need_own_name() {
-    addresses=unknown
-    need_name "$1"
+    need_name "$1" || return 0
     case $addresses in '' | *' 127.0.'* | *' ::1'*) need_addresses ;; esac
 }
 need_addresses() {

@@ -14,6 +14,6 @@ pub use crate::config::{cases::*, cluster::*, module::*};
 pub use crate::primitives::*;
 pub use bundle::{Bundle, Contents};
 pub use listing::named;
-pub use quote::sh_quote;
+pub use quote::{sh_quote, sh_word};
 pub use secret::{Hidden, Secret, slow};
 pub use shell_functions::script_with_functions;

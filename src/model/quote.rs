@@ -17,6 +17,12 @@ pub fn sh_quote(text: &str) -> String {
     word
 }
 
+/// One word of a command for people to paste. It is quoted only if a shell needs that.
+pub fn sh_word(text: &str) -> String {
+    let is_plain = !text.is_empty() && text.chars().all(|c| c.is_ascii_alphanumeric() || "@%+=:,./_-".contains(c));
+    if is_plain { text.to_owned() } else { sh_quote(text) }
+}
+
 #[cfg(test)]
 mod tests {
     use super::sh_quote;

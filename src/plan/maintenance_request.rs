@@ -1,6 +1,6 @@
 //! What `esapply maintain` is asked to do.
 
-use crate::model::sh_quote;
+use crate::model::sh_word;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -35,7 +35,7 @@ pub struct MaintenanceWork {
 impl MaintenanceWork {
     /// The command line that asks for this work, ready to paste.
     pub fn words(&self) -> String {
-        let targets: Vec<String> = self.targets.iter().map(|target| shell_word(target)).collect();
+        let targets: Vec<String> = self.targets.iter().map(|target| sh_word(target)).collect();
         let reboot = if self.reboot { " --reboot" } else { "" };
         let command = if self.command.is_empty() { String::new() } else { format!(" -- {}", self.command_line()) };
         format!("esapply maintain {}{reboot}{command}", targets.join(" "))
@@ -43,12 +43,6 @@ impl MaintenanceWork {
 
     /// The command, as one types it into a shell.
     pub fn command_line(&self) -> String {
-        self.command.iter().map(|word| shell_word(word)).collect::<Vec<_>>().join(" ")
+        self.command.iter().map(|word| sh_word(word)).collect::<Vec<_>>().join(" ")
     }
-}
-
-/// A word, quoted only if a shell needs that.
-fn shell_word(word: &str) -> String {
-    let is_plain = !word.is_empty() && word.chars().all(|c| c.is_ascii_alphanumeric() || "@%+=:,./_-".contains(c));
-    if is_plain { word.to_owned() } else { sh_quote(word) }
 }

@@ -23,6 +23,8 @@ pub struct Faults {
     pub unreachable: BTreeMap<HostName, Duration>,
     /// The ports that a host can't connect to, and how its attempts end.
     pub closed_paths: BTreeMap<(HostName, PortAddress), ConnectEnd>,
+    /// Hosts that are lost while they try paths.
+    pub failing_path_testers: BTreeSet<HostName>,
     /// Instances whose process does not end when it is stopped.
     pub stuck: BTreeSet<InstanceId>,
     /// Hosts that get a corrupt artifact.

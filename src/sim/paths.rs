@@ -21,6 +21,9 @@ impl PathTester for SimTester {
     async fn connect(&mut self, to: &[PortAddress]) -> Result<Vec<ConnectAttempt>, String> {
         self.cluster.count_requests(to.len());
         let world = self.cluster.world();
+        if world.faults.failing_path_testers.contains(&self.host) {
+            return Err("the connection was lost".to_owned());
+        }
         let attempt = |to: &PortAddress| {
             let end = world.faults.closed_paths.get(&(self.host.clone(), to.clone())).copied();
             ConnectAttempt { address: to.address.parse().ok(), end: end.unwrap_or(ConnectEnd::Open) }

@@ -193,7 +193,9 @@ impl<'n> PathJudge<'n> {
             return format!("esplan firewall {name}    # lists what the firewalls between the hosts must let in");
         };
         let reader = if firewall == FirewallKind::Nftables { "nft -f -" } else { "sh -e" };
-        format!("esplan firewall {name} --format {} | {}", firewall.name(), host.as_root(reader))
+        let unobserved = self.check.platform.hosts.keys().filter(|other| !self.check.is_observed(other));
+        let without: Vec<String> = unobserved.map(|other| format!(" --without {other}")).collect();
+        format!("esplan firewall {name} --format {}{} | {}", firewall.name(), without.concat(), host.as_root(reader))
     }
 }
 

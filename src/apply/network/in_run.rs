@@ -5,9 +5,13 @@ use crate::apply::report::{Cause, EventSubject, StepError};
 use crate::apply::run::Run;
 use crate::desired::{InboundPort, NetworkPath};
 use crate::inventory::NetworkFault;
-use crate::model::{InstanceId, ServiceName, TransportKind};
+use crate::model::{InstanceId, ServiceName};
 use crate::plan::ActionKind;
 use std::collections::BTreeSet;
+use std::time::Duration;
+
+/// Longest search for closed paths after a failed gate. A rollback waits for it.
+const SEARCH_WITHIN: Duration = Duration::from_secs(20);
 
 impl Run<'_> {
     /// Tries the paths that begin or end at these instances, with a listener on each port that has none yet.
@@ -41,8 +45,7 @@ impl Run<'_> {
             EventSubject::Instance(id) => self.platform.declared.get(id).map(|instance| &instance.service),
             EventSubject::Host(_) | EventSubject::Network {} => None,
         };
-        let has_network = self.platform.hosts.values().any(|host| host.transport == TransportKind::Ssh);
-        let Some(service) = service.filter(|_| has_network) else { return Vec::new() };
+        let Some(service) = service.filter(|_| self.platform.has_ssh_hosts()) else { return Vec::new() };
         let mut services = self.services_of_flow();
         if action != Some(ActionKind::AwaitHeartbeats) && !services.contains(service) {
             services.clear();
@@ -53,7 +56,20 @@ impl Run<'_> {
             |id: &InstanceId| self.platform.declared.get(id).is_some_and(|one| services.contains(&one.service));
         let is_wanted =
             |path: &NetworkPath<'_>| is_source(path.source) && check.ends_of(path).all(|id| self.is_installed(id));
-        check.try_paths(is_wanted, |_| false).await.closed
+        let Ok(report) = tokio::time::timeout(SEARCH_WITHIN, check.try_paths(is_wanted, |_| false)).await else {
+            self.warn_of_untried_paths(&format!("no result within {} s", SEARCH_WITHIN.as_secs())).await;
+            return Vec::new();
+        };
+        for fault in &report.unanswered {
+            self.warn_of_untried_paths(&fault.message).await;
+        }
+        report.closed
+    }
+
+    /// Without this, a failure that names no closed path would seem to rule one out.
+    async fn warn_of_untried_paths(&self, why: &str) {
+        let text = format!("not all paths were tried, so a closed one may be the cause: {why}; run `esplan gates`");
+        self.warn(EventSubject::Network {}, text).await;
     }
 
     /// The services that write, carry and forward heartbeats.

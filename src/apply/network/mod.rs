@@ -7,7 +7,7 @@ mod in_run;
 use crate::desired::{InboundPort, Network, NetworkPath, PathEnd, Platform, PortAddress};
 use crate::host::Connections;
 use crate::inventory::{Inventory, NetworkFault, NetworkReport, Observation, ProcessObservation};
-use crate::model::{HostName, InstanceId, TransportKind};
+use crate::model::{HostName, InstanceId, fold};
 use crate::plan::{PlanOptions, Refusal};
 use attempts::HostWork;
 use std::collections::{BTreeMap, BTreeSet};
@@ -35,7 +35,7 @@ pub async fn try_network(
     connections: &dyn Connections,
     options: &PlanOptions,
 ) -> NetworkReport {
-    if options.waives(Refusal::NETWORK) || platform.hosts.values().all(|host| host.transport == TransportKind::Local) {
+    if options.waives(Refusal::NETWORK) || !platform.has_ssh_hosts() {
         return NetworkReport::default();
     }
     let check = NetworkCheck::new(platform, inventory, connections);
@@ -61,10 +61,10 @@ impl<'a> NetworkCheck<'a> {
         is_wanted: impl Fn(&NetworkPath<'_>) -> bool,
         needs_listener: impl Fn(&InboundPort) -> bool,
     ) -> NetworkReport {
-        let is_observed = |id: &InstanceId| self.inventory.hosts.get(&id.host).and_then(Observation::seen).is_some();
-        let wanted = self.network.paths().filter(|path| self.ends_of(path).all(is_observed) && is_wanted(path));
+        let (wanted, untried): (Vec<_>, Vec<_>) = (self.network.paths().filter(is_wanted))
+            .partition(|path| self.ends_of(path).all(|id| self.is_observed(&id.host)));
         let paths: BTreeSet<HostPath<'_>> =
-            wanted.map(|path| HostPath { from: &path.source.host, to: path.to, end: path.end }).collect();
+            wanted.iter().map(|path| HostPath { from: &path.source.host, to: path.to, end: path.end }).collect();
         let mut work: BTreeMap<&HostName, HostWork> = BTreeMap::new();
         for path in &paths {
             work.entry(path.from).or_default().connect.insert(path.to.clone());
@@ -77,7 +77,26 @@ impl<'a> NetworkCheck<'a> {
             }
         }
         let results = attempts::on_all_hosts(self.connections, work).await;
-        faults::report(self, &paths, &results)
+        let mut report = faults::report(self, &paths, &results);
+        report.unproven.extend(self.unobserved(&untried));
+        report
+    }
+
+    fn is_observed(&self, host: &HostName) -> bool {
+        self.inventory.hosts.get(host).and_then(Observation::seen).is_some()
+    }
+
+    /// The hosts that keep these paths from being tried.
+    fn unobserved(&self, untried: &[NetworkPath<'_>]) -> Option<NetworkFault> {
+        let ends = untried.iter().flat_map(|path| self.ends_of(path));
+        let hosts: BTreeSet<&HostName> = ends.map(|id| &id.host).filter(|host| !self.is_observed(host)).collect();
+        (!hosts.is_empty()).then(|| NetworkFault {
+            message: format!(
+                "{} could not be observed, so the paths to and from there are not tried",
+                fold::hosts(hosts)
+            ),
+            help: "`esplan gates` tries them when all hosts answer".to_owned(),
+        })
     }
 
     /// The source of a path, and its target unless that is external.

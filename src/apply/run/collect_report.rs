@@ -52,8 +52,7 @@ impl StepSite<'_> {
         match &trouble.cause {
             Cause::Network(faults) => faults.clone(),
             Cause::Gate | Cause::Unsafe | Cause::Leader => {
-                let search = Box::pin(self.run.closed_paths_behind(&self.subject, trouble.action));
-                timeout(Duration::from_secs(20), search).await.unwrap_or_default()
+                Box::pin(self.run.closed_paths_behind(&self.subject, trouble.action)).await
             }
             _ => Vec::new(),
         }

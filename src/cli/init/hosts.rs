@@ -63,12 +63,13 @@ pub(super) async fn look_at(list: &mut SshHostList, file: &Path, terminal: &Term
     if !replaced.is_empty() {
         let names = replaced.join(", ");
         terminal.complain(&format!(
-            "note: the file has IP addresses for {names}: on some hosts these names mean loopback, nothing, or another address\n"
+            "note: the file has IP addresses for {names}: some hosts resolve these names to loopback, to another address, \
+             or not at all\n"
         ));
     }
 }
 
-/// The address of a host, unless its name has the same usable one on all hosts.
+/// The address of a host, unless its name is known to have the same usable one on all hosts.
 fn address_in_place_of(name: &str, own: &FirstLook, all: &[&FirstLook]) -> Option<IpAddr> {
     if name.parse::<IpAddr>().is_ok() || loopback(name) {
         return None;

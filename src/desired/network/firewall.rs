@@ -88,11 +88,10 @@ impl Network<'_> {
         all.filter(|port| !is_declared(port)).map(|port| self.with_earlier_sources(port, declared)).collect()
     }
 
-    /// The sources of the declared port of that name. Without one, any host may still be a client.
+    /// The sources of the declared port of that name. If none is described, any host may still be a client.
     fn with_earlier_sources(&self, port: InboundPort, declared: &[FirewallPort]) -> FirewallPort {
-        if let Some(successor) =
-            declared.iter().find(|one| one.port.service == port.service && one.port.name == port.name)
-        {
+        let mut described = declared.iter().filter(|one| one.port.audience.is_some());
+        if let Some(successor) = described.find(|one| one.port.service == port.service && one.port.name == port.name) {
             return FirewallPort { port, ..successor.clone() };
         }
         let groups = vec![Arc::new(self.platform.hosts.keys().cloned().collect())];

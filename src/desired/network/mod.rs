@@ -56,6 +56,11 @@ pub struct NetworkPath<'n> {
 }
 
 impl Platform {
+    /// Whether it has a network to try: sandbox hosts share this machine.
+    pub fn has_ssh_hosts(&self) -> bool {
+        self.hosts.values().any(|host| host.transport == TransportKind::Ssh)
+    }
+
     /// Its network.
     pub fn network(&self) -> Network<'_> {
         let ports = ports::all(self);

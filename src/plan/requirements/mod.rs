@@ -172,9 +172,11 @@ impl<'a> RequirementHost<'a> {
         requirements: &[HostRequirement],
         run_as: Option<&RunAs>,
     ) -> impl Iterator<Item = CheckedRequirement> {
-        let has_result = |requirement: &&HostRequirement| match &requirement.kind {
+        let facts = &self.observed.facts;
+        let is_not_installed = |path: &str| path == USUAL_PYTHON && facts.commands.get("python3") == Some(&false);
+        let has_result = move |requirement: &&HostRequirement| match &requirement.kind {
             RequirementKind::Python { path, .. } => {
-                self.observed.facts.pythons.get(path).is_some_and(|version| version.is_some() || path != USUAL_PYTHON)
+                facts.pythons.get(path).is_some_and(|version| version.is_some() || !is_not_installed(path))
             }
             _ => true,
         };

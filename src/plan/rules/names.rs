@@ -18,8 +18,10 @@ struct LocalName<'a> {
     reachable: Option<IpAddr>,
 }
 
-/// Refuses new ports there that could not be bound, or that another host must reach. Otherwise it warns: a service may listen
-/// on all addresses, and one that has been healthy or has no `inbound` gets that doubt.
+/// Refuses a new port on such a host if it could not be bound, or if another host must reach it.
+///
+/// Other ports only get a warning, because their service may listen on all addresses and work: those of an instance that has
+/// been healthy, and those without `inbound`.
 pub(in crate::plan) fn judge(input: &PlanInput<'_>, steps: &[Step], safety: &mut Safety) {
     let local_names: Vec<_> = input.platform.hosts.values().filter_map(|host| LocalName::of(input, host)).collect();
     if local_names.is_empty() {

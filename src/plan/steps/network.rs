@@ -1,7 +1,7 @@
 //! The step that tries new paths of the network. It comes before anything is copied to a host, and after the packages,
 //! because it needs Python.
 
-use crate::model::{InstanceId, TransportKind};
+use crate::model::InstanceId;
 use crate::plan::rules::Safety;
 use crate::plan::sequence::StepDraft;
 use crate::plan::{PlanInput, Reason, Refusal, StepKind};
@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 pub(super) fn try_paths(input: &PlanInput<'_>, disturbing: &[StepDraft], safety: &mut Safety) -> Vec<StepDraft> {
     let rolls = disturbing.iter().flat_map(|draft| draft.kind.rolls()).filter(|roll| roll.starts() || roll.switches());
     let new: BTreeSet<&InstanceId> = rolls.map(|roll| &roll.instance).filter(|id| input.has_new_ports(id)).collect();
-    if new.is_empty() || input.platform.hosts.values().all(|host| host.transport == TransportKind::Local) {
+    if new.is_empty() || !input.platform.has_ssh_hosts() {
         return Vec::new();
     }
     let network = input.platform.network();

@@ -29,7 +29,7 @@ pub struct Gates {
     /// The paths between running instances; absent if there is none to try.
     #[serde(skip_serializing_if = "NetworkReport::is_empty")]
     pub network: NetworkReport,
-    /// The outcome of that plan.
+    /// The outcome of that plan; `Unobserved` also if only hosts that could not try their paths block it.
     #[serde(skip)]
     pub outcome: Outcome,
 }
@@ -110,7 +110,9 @@ fn state(answer: &GateAnswer) -> GateState {
 impl Gates {
     /// With the paths of the network, which block like a gate.
     pub fn with_network(self, network: NetworkReport) -> Self {
-        Self { passes: self.passes && network.blocking().next().is_none(), network, ..self }
+        let is_unknown = self.passes && network.closed.is_empty() && !network.unanswered.is_empty();
+        let outcome = if is_unknown { Outcome::Unobserved } else { self.outcome };
+        Self { passes: self.passes && network.blocking().next().is_none(), network, outcome, ..self }
     }
 
     /// As indented JSON with a final line end.

@@ -3,6 +3,7 @@
 use super::{HOSTS, ROLES, declared, host};
 use crate::modules::{expanded, shipped_modules};
 use es_cluster::cli::files::DiskFiles;
+use es_cluster::desired::FirewallPort;
 use es_cluster::inventory::FirewallKind;
 use es_cluster::model::ParamType;
 use es_cluster::render::{FirewallRule, firewall_rules, firewall_table};
@@ -22,12 +23,30 @@ roles {
 }
 "#;
 
+fn ports_of(text: &str) -> Vec<FirewallPort> {
+    let file = tempfile::NamedTempFile::with_suffix(".kdl").expect("a file");
+    fs::write(file.path(), text).expect("written");
+    let platform = expanded(&DiskFiles, file.path().to_str().expect("a path")).unwrap_or_else(|why| panic!("{why}"));
+    platform.network().firewall()
+}
+
 #[test]
 fn the_table_of_a_log_platform_has_each_port_with_its_clients() {
-    let file = tempfile::NamedTempFile::with_suffix(".kdl").expect("a file");
-    fs::write(file.path(), LOGS).expect("written");
-    let platform = expanded(&DiskFiles, file.path().to_str().expect("a path")).unwrap_or_else(|why| panic!("{why}"));
-    insta::assert_snapshot!(firewall_table(&platform.network().firewall()));
+    insta::assert_snapshot!(firewall_table(&ports_of(LOGS)));
+}
+
+#[test]
+fn a_beat_is_a_client_of_its_output_alone() {
+    for (output, expected) in [("kafka", 9092), ("elasticsearch", 9200)] {
+        let ports = ports_of(&format!(
+            r#"cluster "logs"
+            versions {{ kafka "3.9.1"; elasticsearch "7.10.2"; metricbeat "7.10.2"; }}
+            hosts {{ node1 address="10.0.0.1"; app1 address="10.0.1.1"; }}
+            roles {{ kafka on="node1"; elasticsearch on="node1"; metricbeat on="app1" {{ output "{output}"; }}; }}"#
+        ));
+        let reached = ports.iter().filter(|one| one.sources().contains(&host("app1")));
+        assert_eq!(reached.map(|one| one.port.bound.port).collect::<Vec<_>>(), [expected], "{output}");
+    }
 }
 
 #[test]

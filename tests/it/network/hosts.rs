@@ -60,6 +60,17 @@ fn a_missing_python_is_refused_although_nothing_restarts() {
 }
 
 #[test]
+fn the_usual_python_is_refused_if_it_is_installed_and_does_not_work() {
+    let platform = declared(BOOTS, NUMBERED, STORES);
+    let mut inventory = empty_hosts(&platform);
+    let broken = facts(&mut inventory, "node1");
+    broken.commands.insert("python3".to_owned(), true);
+    broken.pythons.insert("/usr/bin/python3".to_owned(), None);
+    let refusal = &findings(&platform, &inventory, "python")[0];
+    assert!(refusal.starts_with("refused: node1: /usr/bin/python3 is no working Python"), "{refusal}");
+}
+
+#[test]
 fn a_host_that_no_other_must_reach_may_have_its_name_on_loopback() {
     let platform = declared(BOOTS, r#"node1 address="node1""#, r#"store on="node1"; agent on="node1""#);
     let mut inventory = empty_hosts(&platform);

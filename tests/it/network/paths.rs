@@ -1,13 +1,14 @@
 //! The paths of the network in runs and in `esplan gates`, on simulated hosts.
 
 use super::{HOSTS, ROLES, declared, host};
-use crate::platform::drive::{Applied, How, apply_plan, converge, observe, paused, with_faults};
-use es_cluster::apply::try_network;
+use crate::platform::drive::{Applied, How, apply_plan, converge, observe, paused, plan_of, with_faults};
+use es_cluster::apply::{EventKind, EventSubject, try_network};
 use es_cluster::desired::{Platform, PortAddress};
 use es_cluster::host::ConnectEnd;
-use es_cluster::inventory::NetworkFault;
+use es_cluster::inventory::{NetworkFault, NotObserved, Observation};
 use es_cluster::model::Name;
-use es_cluster::plan::{PlanInput, PlanOptions, StepKind, plan};
+use es_cluster::plan::{Outcome, PlanInput, PlanOptions, StepKind, plan, rehearsal_on};
+use es_cluster::render;
 use es_cluster::sim::{Behaviour, Effect, Faults, GenerationFault, SimCluster};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,6 +24,14 @@ fn all_apps() -> impl Iterator<Item = String> {
 
 fn messages(faults: &[NetworkFault]) -> Vec<&str> {
     faults.iter().map(|fault| fault.message.as_str()).collect()
+}
+
+fn network_warnings(applied: &Applied) -> Vec<&str> {
+    let warnings = applied.events.iter().filter_map(|event| match &event.what {
+        EventKind::Warned { subject: EventSubject::Network {}, text } => Some(text.as_str()),
+        _ => None,
+    });
+    warnings.collect()
 }
 
 fn tries_paths(applied: &Applied) -> bool {
@@ -122,6 +131,53 @@ fn a_failed_gate_names_the_closed_paths_of_its_service() {
         with_faults(&cluster, faults);
         let applied = converge(&cluster, &changed, &How::default()).await;
         assert_eq!(messages(&applied.failure().network), ["node3 can't reach store@node1 at 10.0.0.1:7001: no answer"]);
+    });
+}
+
+#[test]
+fn a_failed_gate_names_the_host_that_could_not_try_its_paths() {
+    paused(async {
+        let cluster = running(&declared("", HOSTS, ROLES)).await;
+        let changed = declared("", HOSTS, r#"store on="node[1-3]" { note "second"; }; agent on="app[1-40]""#);
+        cluster.declare(&changed);
+        let inventory = observe(&cluster, &changed).await;
+        let stores = changed.declared.values().filter(|instance| instance.id.role.as_str() == "store");
+        let bad = stores.map(|instance| (instance.content_generation, GenerationFault::NeverReady)).collect();
+        with_faults(&cluster, Faults { bad, failing_path_testers: [host("node3")].into(), ..Faults::default() });
+        let applied =
+            apply_plan(&cluster, &changed, &inventory, plan_of(&changed, &inventory).0, &How::default()).await;
+        let [warning] = network_warnings(&applied)[..] else { panic!("{}", applied.report()) };
+        assert!(warning.contains("a closed one may be the cause: node3 could not try the network"), "{warning}");
+    });
+}
+
+#[test]
+fn a_run_without_a_host_says_that_its_paths_are_not_tried() {
+    paused(async {
+        let platform = declared("", HOSTS, ROLES);
+        let cluster = SimCluster::new(&platform, Behaviour::default(), 1);
+        let mut inventory = observe(&cluster, &platform).await;
+        inventory.hosts.insert(host("app7"), Observation::Unseen(NotObserved { why: "left out".to_owned() }));
+        let options = PlanOptions { without: [host("app7")].into(), ..PlanOptions::default() };
+        let (plan, _) = plan(&PlanInput { platform: &platform, inventory: &inventory, options: &options });
+        let applied = apply_plan(&cluster, &platform, &inventory, plan, &How::default()).await;
+        applied.assert_done();
+        let [warning] = network_warnings(&applied)[..] else { panic!("{}", applied.report()) };
+        assert!(warning.starts_with("app7 could not be observed, so the paths"), "{warning}");
+    });
+}
+
+#[test]
+fn gates_have_no_verdict_while_a_host_can_not_try_its_paths() {
+    paused(async {
+        let (platform, options) = (declared("", HOSTS, ROLES), PlanOptions::default());
+        let cluster = running(&platform).await;
+        let inventory = observe(&cluster, &platform).await;
+        with_faults(&cluster, Faults { failing_path_testers: [host("app7")].into(), ..Faults::default() });
+        let gates = render::gates(&platform, &rehearsal_on(&platform, &inventory, &options), &BTreeMap::new());
+        assert!(gates.passes);
+        let gates = gates.with_network(try_network(&platform, &inventory, &cluster, &options).await);
+        assert_eq!((gates.passes, gates.outcome), (false, Outcome::Unobserved));
     });
 }
 

@@ -2,6 +2,7 @@
 
 mod firewalled;
 mod traits;
+mod unanswered;
 
 use crate::flow_support::provide_collector;
 use crate::lab::{Lab, Ran};

@@ -75,22 +75,24 @@ need_installer() {
     say 'installer no'
 }
 need_clock() { told=$(date +%s 2>/dev/null) && say "clock $told"; }
+# set_limit SECONDS: sets `limit` to the words that end a command after this time, if the host has `timeout`
+set_limit() { if command -v timeout >/dev/null 2>&1; then limit="timeout -s KILL $1"; else limit=; fi; }
 # need_python PATH: its version, and the newest interpreter that has its version in its name. Root must not run a program
 # that a user may have replaced.
 need_python() {
     told=
-    if [ -f "$1" ] && [ -x "$1" ]; then
-        told=$(as_user 65534:65534 timeout -s KILL 10 "$1" -V 2>&1 </dev/null)
-        # Nothing is known of a program that this user can't start: that of a service may be able to.
-        case $?:$told in 126:* | 127:* | *:setpriv:*) return 0 ;; esac
-    fi
-    # A wrapper may print warnings first.
-    told=${told##*"$nl"}
+    set_limit 10
+    # shellcheck disable=SC2086
+    [ ! -f "$1" ] || [ ! -x "$1" ] || told=$nl$(export LC_ALL=C && as_user 65534:65534 $limit "$1" -V 2>&1 </dev/null)
     case $told in
-    *[!A-Za-z0-9.+\ ]* | 'Python '*' '*) say "python none $1" ;;
-    'Python '[0-9]*) say "python ${told#Python } $1" ;;
-    *) say "python none $1" ;;
+    # A wrapper may print other lines.
+    *"${nl}Python "[0-9]*) told=${told##*"${nl}Python "} && told=${told%%"$nl"*} ;;
+    # Nothing is known of a program that this user can't start: that of a service may be able to.
+    *'Permission denied'* | *setpriv*) return 0 ;;
+    *) told=none ;;
     esac
+    case $told in *[!A-Za-z0-9.+]*) told=none ;; esac
+    say "python $told $1"
     for minor in 16 15 14 13 12 11 10 9 8; do
         for file in /usr/bin/python3.$minor /usr/local/bin/python3.$minor; do
             [ ! -x "$file" ] || { say "newest-python $file" && return 0; }
@@ -99,7 +101,9 @@ need_python() {
 }
 # need_name NAME: the addresses that a name has on this host. Fails if the resolver does not answer in time.
 need_name() {
-    told=$(timeout 5 getent ahosts -- "$1" 2>/dev/null)
+    set_limit 5
+    # shellcheck disable=SC2086
+    told=$($limit getent ahosts -- "$1" 2>/dev/null)
     case $? in 0 | 2) ;; *) return 1 ;; esac
     addresses=
     set -f

@@ -21,6 +21,9 @@ done
 echo none
 "#;
 
+/// Why a host has answered neither of these words.
+const NO_START: &str = "no shell starts (`esplan status` says why), or Python hangs or prints a text at its start";
+
 /// A running program. It ends when this is dropped.
 pub(super) struct PythonProgram {
     pub(super) input: Box<dyn AsyncWrite + Send + Unpin>,
@@ -59,7 +62,7 @@ impl<T: Transport> RemoteHost<T> {
         match greeting.trim_end() {
             "python" => {}
             "none" => return Ok(None),
-            _ => return Err(failure(FailureKind::Unreachable, "no shell starts; help: `esplan status` says why")),
+            _ => return Err(failure(FailureKind::Unreachable, NO_START)),
         }
         let text = format!("{}\n{program}{request}\n", program.len());
         input.write_all(text.as_bytes()).await.map_err(|_| failure(FailureKind::Unreachable, LOST))?;

@@ -85,7 +85,7 @@ fn report_of_hosts(results: &BTreeMap<&HostName, HostResult>) -> NetworkReport {
         help: "run the command again, or leave the host out with --without".to_owned(),
     });
     let unproven = (!without_python.is_empty()).then(|| NetworkFault {
-        message: format!("the paths from {} are not tried: that needs Python", fold::hosts(without_python)),
+        message: format!("the paths from {} are not tried: that needs a working Python", fold::hosts(without_python)),
         help: "install python3 there, or name another interpreter with `python` in `cluster`".to_owned(),
     });
     NetworkReport { unanswered: unanswered.collect(), unproven: Vec::from_iter(unproven), ..NetworkReport::default() }
@@ -193,9 +193,19 @@ impl<'n> PathJudge<'n> {
             return format!("esplan firewall {name}    # lists what the firewalls between the hosts must let in");
         };
         let reader = if firewall == FirewallKind::Nftables { "nft -f -" } else { "sh -e" };
-        let unobserved = self.check.platform.hosts.keys().filter(|other| !self.check.is_observed(other));
-        let without: Vec<String> = unobserved.map(|other| format!(" --without {other}")).collect();
-        format!("esplan firewall {name} --format {}{} | {}", firewall.name(), without.concat(), host.as_root(reader))
+        let mut unobserved = self.check.platform.hosts.values().filter(|other| !self.check.is_observed(&other.name));
+        let without: Vec<String> = unobserved.clone().map(|other| format!(" --without {}", other.name)).collect();
+        let command = format!(
+            "esplan firewall {name} --format {}{} | {}",
+            firewall.name(),
+            without.concat(),
+            host.as_root(reader)
+        );
+        // The rules need the IP address of each client, and a host that is left out can't tell its own.
+        match unobserved.find(|other| other.address.parse::<IpAddr>().is_err()) {
+            Some(named) => format!("{}, then run: {command}", named.advice_for_address(None)),
+            None => command,
+        }
     }
 }
 

@@ -39,12 +39,13 @@ pub async fn try_network(
         return NetworkReport::default();
     }
     let check = NetworkCheck::new(platform, inventory, connections);
-    // A role that has only jobs on a host has no instance there.
-    let runs = |id: &InstanceId| !platform.declared.contains_key(id) || check.runs(id);
+    // A role that has only jobs on a host has no instance there. The paths of an unobserved host are reported as not tried.
+    let may_run =
+        |id: &InstanceId| !platform.declared.contains_key(id) || check.runs(id) || !check.is_observed(&id.host);
     let is_selected = |id: &InstanceId| {
         platform.declared.get(id).map_or(options.only.is_empty(), |one| options.selects(id, &one.service))
     };
-    let is_wanted = |path: &NetworkPath<'_>| check.ends_of(path).all(runs) && check.ends_of(path).any(is_selected);
+    let is_wanted = |path: &NetworkPath<'_>| check.ends_of(path).all(may_run) && check.ends_of(path).any(is_selected);
     let mut report = check.try_paths(is_wanted, |_| false).await;
     report.unproven.extend(check.undescribed(|id| check.runs(id) && is_selected(id)));
     report

@@ -64,7 +64,7 @@ pub(super) async fn look_at(list: &mut SshHostList, file: &Path, terminal: &Term
         let names = replaced.join(", ");
         terminal.complain(&format!(
             "note: the file has IP addresses for {names}: some hosts resolve these names to loopback, to another address, \
-             or not at all\n"
+             too slowly, or not at all\n"
         ));
     }
 }

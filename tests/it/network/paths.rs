@@ -152,7 +152,7 @@ fn a_failed_gate_names_the_host_that_could_not_try_its_paths() {
 }
 
 #[test]
-fn a_run_without_a_host_says_that_its_paths_are_not_tried() {
+fn a_run_and_gates_without_a_host_say_that_its_paths_are_not_tried() {
     paused(async {
         let platform = declared("", HOSTS, ROLES);
         let cluster = SimCluster::new(&platform, Behaviour::default(), 1);
@@ -164,6 +164,11 @@ fn a_run_without_a_host_says_that_its_paths_are_not_tried() {
         applied.assert_done();
         let [warning] = network_warnings(&applied)[..] else { panic!("{}", applied.report()) };
         assert!(warning.starts_with("app7 could not be observed, so the paths"), "{warning}");
+
+        let mut inventory = observe(&cluster, &platform).await;
+        inventory.hosts.insert(host("app7"), Observation::Unseen(NotObserved { why: "left out".to_owned() }));
+        let report = try_network(&platform, &inventory, &cluster, &options).await;
+        assert!(warning.starts_with(&report.unproven[0].message), "{report:?}");
     });
 }
 

@@ -14,8 +14,13 @@ exec /usr/bin/getent "$@"
 END
 chmod 755 /usr/local/bin/getent"#;
 
-const HANGING_PYTHON: &str =
-    r"rm /usr/bin/python3; printf '#!/bin/sh\nexec sleep 600\n' >/usr/bin/python3; chmod 755 /usr/bin/python3";
+/// Scripts in the place of `python3`, and whether the plan refuses them.
+const PYTHONS: [(&str, bool); 4] = [
+    ("exec sleep 600", true),
+    ("echo 'error while loading shared libraries' >&2; exit 127", true),
+    (r#"echo before; /srv/python3 "$@"; echo after >&2"#, false),
+    (r#"set -e; echo started >>/root/python.log; exec /srv/python3 "$@""#, false),
+];
 
 #[test]
 #[ignore = "waits for time limits"]
@@ -33,13 +38,20 @@ fn init_writes_addresses_and_sudo_although_no_resolver_answers() {
 
 #[test]
 #[ignore = "waits for time limits"]
-fn the_plan_refuses_a_python_that_hangs() {
-    let lab = Lab::over_ssh("hanging", canary::CLUSTER, Machines::up(3, "root", false));
+fn the_plan_refuses_a_python_that_hangs_or_is_broken_and_no_wrapper_that_works() {
+    let lab = Lab::over_ssh("pythons", canary::CLUSTER, Machines::up(3, "root", false));
+    let machines = lab.machines.as_ref().expect("machines");
     lab.edit("redis \"6.2.7\"", "redis \"6.2.14\"");
-    lab.machines.as_ref().expect("machines").inside("node2", HANGING_PYTHON);
     lab.esplan(&["lock"]).expect(0);
-    let plan = lab.esplan(&[]).expect(7).text();
-    assert!(plan.contains("node2: /usr/bin/python3 is no working Python"), "{plan}");
+    machines.inside("node2", "cp -L /usr/bin/python3 /srv/python3; rm /usr/bin/python3");
+    for (script, is_refused) in PYTHONS {
+        machines.inside(
+            "node2",
+            &format!("cat >/usr/bin/python3 <<'END'\n#!/bin/sh\n{script}\nEND\nchmod 755 /usr/bin/python3"),
+        );
+        let plan = lab.esplan(&[]).expect(if is_refused { 7 } else { 0 }).text();
+        assert_eq!(plan.contains("node2: /usr/bin/python3 is no working Python"), is_refused, "{script}\n{plan}");
+    }
 }
 
 #[test]

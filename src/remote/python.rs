@@ -14,7 +14,7 @@ const ANSWER_WITHIN: Duration = Duration::from_secs(30);
 /// version manager first, which takes ten times as long to start.
 const START: &str = r#"unset TZ
 for python in "$declared" /usr/bin/python3 python3 /usr/libexec/platform-python; do
-    "$python" -I -S -c 'import sys; sys.exit(sys.version_info < (3, 6))' 2>/dev/null </dev/null || continue
+    "$python" -I -S -c 'import sys; sys.exit(sys.version_info < (3, 6))' >/dev/null 2>&1 </dev/null || continue
     echo python
     exec "$python" -I -S -B -c 'import sys; exec(sys.stdin.buffer.read(int(sys.stdin.buffer.readline())))'
 done

@@ -243,7 +243,7 @@ impl<'a> RequirementHost<'a> {
             }
             RequirementKind::Python { path, at_least } => match facts.pythons.get(path) {
                 None => unknown(),
-                Some(None) => (missing, "no working Python".to_owned()),
+                Some(None) => (missing, "no working Python for an ordinary user".to_owned()),
                 Some(Some(version)) => (state(version >= at_least), version.to_string()),
             },
             // A service that changes to another user loses the right of root.

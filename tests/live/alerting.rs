@@ -129,9 +129,6 @@ fn failures_reach_a_webhook_and_a_rollout_does_not() {
 
 fn converge(lab: &Lab) {
     lab.esplan(&["lock"]).expect(0);
-    let refused = lab.esapply(&["--only", "alertmanager"]).text();
-    let remedy = refused.lines().find_map(|line| line.find("mkdir -p /usr/share").map(|start| &line[start..]));
-    lab.machines.as_ref().expect("machines").inside("node1", remedy.unwrap_or_else(|| panic!("{refused}")));
     lab.esapply(&[]).expect(0);
     let (status, answer) =
         SearchClient::new(lab, 2, Some(OPS)).send("PUT", "/logs?wait_for_active_shards=2", Some(&json!({})));

@@ -11,12 +11,12 @@ use tokio::io::{AsyncBufReadExt as _, AsyncRead, AsyncReadExt as _, AsyncWrite, 
 const ANSWER_WITHIN: Duration = Duration::from_secs(30);
 
 /// Answers `python` or `none`, and runs the program whose length and text are on its input. The path may have a wrapper of a
-/// version manager first, which takes ten times as long to start.
+/// version manager first, which takes ten times as long to start. Python itself answers, so that no program is sent if a
+/// wrapper has printed a text before it.
 const START: &str = r#"unset TZ
 for python in "$declared" /usr/bin/python3 python3 /usr/libexec/platform-python; do
     "$python" -I -S -c 'import sys; sys.exit(sys.version_info < (3, 6))' >/dev/null 2>&1 </dev/null || continue
-    echo python
-    exec "$python" -I -S -B -c 'import sys; exec(sys.stdin.buffer.read(int(sys.stdin.buffer.readline())))'
+    exec "$python" -I -S -B -c 'import sys; print("python", flush=True); exec(sys.stdin.buffer.read(int(sys.stdin.buffer.readline())))'
 done
 echo none
 "#;

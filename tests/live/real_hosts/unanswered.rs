@@ -22,6 +22,13 @@ const PYTHONS: [(&str, bool); 4] = [
     (r#"set -e; echo started >>/root/python.log; exec /srv/python3 "$@""#, false),
 ];
 
+/// Puts a script in the place of node2's `python3`, which becomes `/srv/python3`.
+fn wrap_python(lab: &Lab, script: &str) {
+    let keep = "[ -e /srv/python3 ] || cp -L /usr/bin/python3 /srv/python3; rm /usr/bin/python3";
+    let write = format!("cat >/usr/bin/python3 <<'END'\n#!/bin/sh\n{script}\nEND\nchmod 755 /usr/bin/python3");
+    lab.machines.as_ref().expect("machines").inside("node2", &format!("{keep}\n{write}"));
+}
+
 #[test]
 #[ignore = "waits for time limits"]
 fn init_writes_addresses_and_sudo_although_no_resolver_answers() {
@@ -40,15 +47,10 @@ fn init_writes_addresses_and_sudo_although_no_resolver_answers() {
 #[ignore = "waits for time limits"]
 fn the_plan_refuses_a_python_that_hangs_or_is_broken_and_no_wrapper_that_works() {
     let lab = Lab::over_ssh("pythons", canary::CLUSTER, Machines::up(3, "root", false));
-    let machines = lab.machines.as_ref().expect("machines");
     lab.edit("redis \"6.2.7\"", "redis \"6.2.14\"");
     lab.esplan(&["lock"]).expect(0);
-    machines.inside("node2", "cp -L /usr/bin/python3 /srv/python3; rm /usr/bin/python3");
     for (script, is_refused) in PYTHONS {
-        machines.inside(
-            "node2",
-            &format!("cat >/usr/bin/python3 <<'END'\n#!/bin/sh\n{script}\nEND\nchmod 755 /usr/bin/python3"),
-        );
+        wrap_python(&lab, script);
         let plan = lab.esplan(&[]).expect(if is_refused { 7 } else { 0 }).text();
         assert_eq!(plan.contains("node2: /usr/bin/python3 is no working Python"), is_refused, "{script}\n{plan}");
     }
@@ -64,4 +66,15 @@ fn rules_are_printed_only_if_each_host_answers_or_is_left_out() {
     assert!(refused.stdout.is_empty() && refused.text().contains("add --without node3"), "{}", refused.text());
     let printed = lab.esplan(&[&rules[..], &["--without", "node3"]].concat()).expect(0).stdout;
     assert!(printed.contains("dport 6379"), "{printed}");
+}
+
+#[test]
+#[ignore = "a platform on three hosts"]
+fn a_wrapper_of_python_may_print_after_it_and_is_named_if_it_prints_before() {
+    let lab = canary::converged(Lab::over_ssh("wrappers", canary::CLUSTER, Machines::up(3, "root", false)));
+    wrap_python(&lab, r#"/srv/python3 "$@"; echo after"#);
+    assert!(lab.esplan(&["logs", "redis@node2"]).expect(0).stdout.contains("Ready to accept connections"));
+    wrap_python(&lab, r#"echo before; exec /srv/python3 "$@""#);
+    let logs = lab.esplan(&["logs", "redis@node2"]);
+    assert!(logs.code != 0 && logs.text().contains("prints a text at its start"), "{}", logs.text());
 }

@@ -57,6 +57,9 @@ pub struct HostFacts {
     /// instance does not run its declared generation.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub pythons: BTreeMap<String, Option<Version>>,
+    /// The interpreters that the observing user may not start. The user of a service may be allowed to.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub denied_pythons: BTreeSet<String>,
     /// The path of its newest interpreter from 3.8 on, which is looked up with them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub newest_python: Option<String>,
@@ -312,9 +315,11 @@ pub(super) fn facts(section: &Section<'_>) -> Result<(HostFacts, FoundIn), BadAn
             "installer" if value == "no" => facts.installs = Some(false),
             "installer" => (facts.installs, facts.installer) = (Some(true), Some(super::printable(value, 20))),
             "python" if name == "none" => _ = facts.pythons.insert(rest.to_owned(), None),
+            "python" if name == "unknown" => _ = facts.denied_pythons.insert(rest.to_owned()),
             "python" => facts.pythons.extend(Version::parse(name).ok().map(|version| (rest.to_owned(), Some(version)))),
             "newest-python" => facts.newest_python = Some(super::printable(value, 40)),
             "name" => facts.addresses.take_name(value),
+            "lookup-failed" => facts.addresses.lookup_failed = true,
             "addresses" => facts.addresses.take_own(value),
             "clock" => facts.clock = value.parse().ok(),
             "swap" => facts.swap = Some(value == "on"),

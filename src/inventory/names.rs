@@ -13,6 +13,9 @@ pub struct HostAddresses {
     /// An address of the host that other hosts may reach. It is looked up only if its own name gives none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reachable: Option<IpAddr>,
+    /// The lookup of its own name has failed or timed out.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub lookup_failed: bool,
 }
 
 impl HostAddresses {

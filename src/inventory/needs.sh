@@ -88,7 +88,7 @@ need_python() {
     # A wrapper may print other lines.
     *"${nl}Python "[0-9]*) told=${told##*"${nl}Python "} && told=${told%%"$nl"*} ;;
     # Nothing is known of a program that this user can't start: that of a service may be able to.
-    *'Permission denied'* | *setpriv*) return 0 ;;
+    *'Permission denied'* | *setpriv*) told=unknown ;;
     *) told=none ;;
     esac
     case $told in *[!A-Za-z0-9.+]*) told=none ;; esac
@@ -118,7 +118,7 @@ need_names() { for name; do need_name "$name" || return 0; done; }
 # need_own_name NAME: the same for the host's own name. If other hosts can't use the result, also the addresses that they
 # may use: the one that SSH has come in at, which sudo hides, and those of the interfaces.
 need_own_name() {
-    need_name "$1" || return 0
+    need_name "$1" || { say lookup-failed && return 0; }
     case $addresses in '' | *' 127.0.'* | *' ::1'*) need_addresses ;; esac
 }
 need_addresses() {

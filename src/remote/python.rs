@@ -21,7 +21,7 @@ done
 echo none
 "#;
 
-/// Why a host has answered neither of these words.
+/// The possible causes when a host answers neither `python` nor `none`.
 const NO_START: &str = "no shell starts (`esplan status` says why), or Python hangs or prints a text at its start";
 
 /// A running program. It ends when this is dropped.

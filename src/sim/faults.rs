@@ -2,6 +2,7 @@
 
 use crate::desired::PortAddress;
 use crate::host::ConnectEnd;
+use crate::inventory::FirewallKind;
 use crate::model::{Digest, HostName, InstanceId, Name};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -25,6 +26,10 @@ pub struct Faults {
     pub closed_paths: BTreeMap<(HostName, PortAddress), ConnectEnd>,
     /// Hosts that are lost while they try paths.
     pub failing_path_testers: BTreeSet<HostName>,
+    /// Hosts that can't try paths, because they have no Python.
+    pub without_python: BTreeSet<HostName>,
+    /// The firewall that all hosts use.
+    pub firewall: Option<FirewallKind>,
     /// Instances whose process does not end when it is stopped.
     pub stuck: BTreeSet<InstanceId>,
     /// Hosts that get a corrupt artifact.

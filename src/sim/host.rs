@@ -173,8 +173,12 @@ impl Host for SimHost {
     async fn path_tester(&self, _: &[PortAddress]) -> Result<Option<Box<dyn PathTester>>, HostError> {
         self.read_begins().await?;
         self.reachable()?;
-        let (host, cluster) = (self.name.clone(), self.cluster.clone());
-        Ok(Some(Box::new(SimTester { host, cluster, greeting: TesterGreeting::default() })))
+        let world = self.cluster.world();
+        if world.faults.without_python.contains(&self.name) {
+            return Ok(None);
+        }
+        let greeting = TesterGreeting { firewall: world.faults.firewall, ..TesterGreeting::default() };
+        Ok(Some(Box::new(SimTester { host: self.name.clone(), cluster: self.cluster.clone(), greeting })))
     }
 
     async fn lock(&self, _prefix: &str, claim: &Claim) -> Result<Box<dyn LockGuard>, HostError> {

@@ -1,8 +1,8 @@
 //! From the attempts of the hosts to faults. Paths that fail for the same reason share one.
 
 use super::attempts::HostResult;
-use super::{HostPath, NetworkCheck};
-use crate::desired::{DesiredHost, InboundPort, PathEnd, PortAddress};
+use super::{HostPath, NetworkCheck, TriedPaths};
+use crate::desired::{DesiredHost, FirewallPort, InboundPort, PathEnd, PortAddress};
 use crate::host::{ConnectAttempt, ConnectEnd, TesterGreeting};
 use crate::inventory::{FirewallKind, NetworkFault, NetworkReport, Observation, is_only_local, printable};
 use crate::model::{HostName, InstanceId, ServiceName, fold};
@@ -37,11 +37,11 @@ struct PathJudge<'n> {
     all_addresses: BTreeSet<IpAddr>,
 }
 
-pub(super) fn report<'n>(
+pub(super) fn judge_paths<'n>(
     check: &'n NetworkCheck<'n>,
     paths: &BTreeSet<HostPath<'n>>,
     results: &'n BTreeMap<&'n HostName, HostResult>,
-) -> NetworkReport {
+) -> TriedPaths {
     let judge = PathJudge::new(check, results);
     let mut report = report_of_hosts(results);
     let mut sources: BTreeMap<(PathTrouble<'_>, &PortAddress), Vec<&HostName>> = BTreeMap::new();
@@ -57,16 +57,19 @@ pub(super) fn report<'n>(
     for ((trouble, to), hosts) in sources {
         ports.entry((trouble, fold::hosts(hosts))).or_default().push(to);
     }
+    let mut without_listener = Vec::new();
     for ((trouble, sources), ports) in ports {
-        let blocks =
-            !matches!(trouble, PathTrouble::NoListener(_) | PathTrouble::Refused(_) | PathTrouble::External(..));
-        let list = if blocks { &mut report.closed } else { &mut report.unproven };
+        let list = match trouble {
+            PathTrouble::Foreign(_) | PathTrouble::Name(..) | PathTrouble::Closed(..) => &mut report.closed,
+            PathTrouble::Refused(_) | PathTrouble::External(..) => &mut report.unproven,
+            PathTrouble::NoListener(_) => &mut without_listener,
+        };
         list.extend(judge.fault(trouble, &sources, &ports));
     }
     // Faults with the same help stand together.
     report.closed.sort_by(|one, other| (&one.help, &one.message).cmp(&(&other.help, &other.message)));
     report.closed.dedup();
-    report
+    TriedPaths { report, without_listener }
 }
 
 /// The faults of the hosts that have tried nothing.
@@ -193,19 +196,34 @@ impl<'n> PathJudge<'n> {
             return format!("esplan firewall {name}    # lists what the firewalls between the hosts must let in");
         };
         let reader = if firewall == FirewallKind::Nftables { "nft -f -" } else { "sh -e" };
-        let mut unobserved = self.check.platform.hosts.values().filter(|other| !self.check.is_observed(&other.name));
-        let without: Vec<String> = unobserved.clone().map(|other| format!(" --without {}", other.name)).collect();
+        let unobserved = self.check.platform.hosts.keys().filter(|other| !self.check.is_observed(other));
+        let without: Vec<String> = unobserved.map(|other| format!(" --without {other}")).collect();
         let command = format!(
             "esplan firewall {name} --format {}{} | {}",
             firewall.name(),
             without.concat(),
             host.as_root(reader)
         );
-        // The rules need the IP address of each client, and a host that is left out can't tell its own.
-        match unobserved.find(|other| other.address.parse::<IpAddr>().is_err()) {
-            Some(named) => format!("{}, then run: {command}", named.advice_for_address(None)),
-            None => command,
+        let clients = self.clients_without_address(name);
+        if clients.is_empty() {
+            return command;
         }
+        let edits: Vec<String> = clients.iter().map(|client| client.advice_for_address(None)).collect();
+        format!("{}, then run: {command}", edits.join("; "))
+    }
+
+    /// The clients of a host that are declared by a name and were not observed. Its rules need their IP addresses.
+    fn clients_without_address(&self, target: &HostName) -> Vec<&DesiredHost> {
+        let lacks_address =
+            |host: &&DesiredHost| !self.check.is_observed(&host.name) && host.address.parse::<IpAddr>().is_err();
+        let mut hosts: Vec<&DesiredHost> = self.check.platform.hosts.values().filter(lacks_address).collect();
+        if !hosts.is_empty() {
+            let ports = self.check.network.firewall();
+            let own_ports = ports.iter().filter(|one| one.port.instance.host == *target);
+            let clients: BTreeSet<&HostName> = own_ports.flat_map(FirewallPort::sources).collect();
+            hosts.retain(|host| clients.contains(&host.name));
+        }
+        hosts
     }
 }
 

@@ -1,6 +1,6 @@
 //! The network in a run: the step before a change, and the search for the cause of a failed gate.
 
-use super::NetworkCheck;
+use super::{NetworkCheck, TriedPaths};
 use crate::apply::report::{Cause, EventSubject, StepError};
 use crate::apply::run::Run;
 use crate::desired::{InboundPort, NetworkPath};
@@ -24,7 +24,7 @@ impl Run<'_> {
             let is_new = running.is_some_and(|running| !running.ports.values().any(|old| *old == port.bound.port));
             is_new || !check.runs(&port.instance)
         };
-        let report = check.try_paths(is_wanted, needs_listener).await;
+        let report = check.try_paths(is_wanted, needs_listener).await.into_full_report();
         for NetworkFault { message, help } in &report.unproven {
             self.warn(EventSubject::Network {}, format!("{message}; {help}")).await;
         }
@@ -56,19 +56,24 @@ impl Run<'_> {
             |id: &InstanceId| self.platform.declared.get(id).is_some_and(|one| services.contains(&one.service));
         let is_wanted =
             |path: &NetworkPath<'_>| is_source(path.source) && check.ends_of(path).all(|id| self.is_installed(id));
-        let Ok(report) = tokio::time::timeout(SEARCH_WITHIN, check.try_paths(is_wanted, |_| false)).await else {
-            self.warn_of_untried_paths(&format!("no result within {} s", SEARCH_WITHIN.as_secs())).await;
+        let search = tokio::time::timeout(SEARCH_WITHIN, check.try_paths(is_wanted, |_| false));
+        let Ok(TriedPaths { report, .. }) = search.await else {
+            self.warn_of_unproven_paths(&format!(
+                "the check of the network has not ended within {} s",
+                SEARCH_WITHIN.as_secs()
+            ))
+            .await;
             return Vec::new();
         };
-        for fault in &report.unanswered {
-            self.warn_of_untried_paths(&fault.message).await;
+        for fault in report.unanswered.iter().chain(&report.unproven) {
+            self.warn_of_unproven_paths(&fault.message).await;
         }
         report.closed
     }
 
     /// Without this, a failure that names no closed path would seem to rule one out.
-    async fn warn_of_untried_paths(&self, why: &str) {
-        let text = format!("not all paths were tried, so a closed one may be the cause: {why}; run `esplan gates`");
+    async fn warn_of_unproven_paths(&self, why: &str) {
+        let text = format!("a closed path may be the cause: {why}; run `esplan gates`");
         self.warn(EventSubject::Network {}, text).await;
     }
 

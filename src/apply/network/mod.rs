@@ -20,6 +20,20 @@ struct HostPath<'n> {
     end: &'n PathEnd,
 }
 
+/// The result of a check.
+struct TriedPaths {
+    report: NetworkReport,
+    /// The paths to ports without a listener. They are apart, because they are expected after an instance has failed.
+    without_listener: Vec<NetworkFault>,
+}
+
+impl TriedPaths {
+    fn into_full_report(mut self) -> NetworkReport {
+        self.report.unproven.extend(self.without_listener);
+        self.report
+    }
+}
+
 /// The network of a platform, and the hosts that try it.
 struct NetworkCheck<'a> {
     platform: &'a Platform,
@@ -46,7 +60,7 @@ pub async fn try_network(
         platform.declared.get(id).map_or(options.only.is_empty(), |one| options.selects(id, &one.service))
     };
     let is_wanted = |path: &NetworkPath<'_>| check.ends_of(path).all(may_run) && check.ends_of(path).any(is_selected);
-    let mut report = check.try_paths(is_wanted, |_| false).await;
+    let mut report = check.try_paths(is_wanted, |_| false).await.into_full_report();
     report.unproven.extend(check.undescribed(|id| check.runs(id) && is_selected(id)));
     report
 }
@@ -61,7 +75,7 @@ impl<'a> NetworkCheck<'a> {
         &self,
         is_wanted: impl Fn(&NetworkPath<'_>) -> bool,
         needs_listener: impl Fn(&InboundPort) -> bool,
-    ) -> NetworkReport {
+    ) -> TriedPaths {
         let (wanted, untried): (Vec<_>, Vec<_>) = (self.network.paths().filter(is_wanted))
             .partition(|path| self.ends_of(path).all(|id| self.is_observed(&id.host)));
         let paths: BTreeSet<HostPath<'_>> =
@@ -78,9 +92,9 @@ impl<'a> NetworkCheck<'a> {
             }
         }
         let results = attempts::on_all_hosts(self.connections, work).await;
-        let mut report = faults::report(self, &paths, &results);
-        report.unproven.extend(self.unobserved(&untried));
-        report
+        let mut tried = faults::judge_paths(self, &paths, &results);
+        tried.report.unproven.extend(self.unobserved(&untried));
+        tried
     }
 
     fn is_observed(&self, host: &HostName) -> bool {
@@ -91,11 +105,9 @@ impl<'a> NetworkCheck<'a> {
     fn unobserved(&self, untried: &[NetworkPath<'_>]) -> Option<NetworkFault> {
         let ends = untried.iter().flat_map(|path| self.ends_of(path));
         let hosts: BTreeSet<&HostName> = ends.map(|id| &id.host).filter(|host| !self.is_observed(host)).collect();
+        let names = fold::hosts(hosts.iter().copied());
         (!hosts.is_empty()).then(|| NetworkFault {
-            message: format!(
-                "{} could not be observed, so the paths to and from there are not tried",
-                fold::hosts(hosts)
-            ),
+            message: format!("{names} could not be observed, so no path to or from {names} is tried"),
             help: "`esplan gates` tries them when all hosts answer".to_owned(),
         })
     }

@@ -176,7 +176,8 @@ impl<'a> RequirementHost<'a> {
         let is_not_installed = |path: &str| path == USUAL_PYTHON && facts.commands.get("python3") == Some(&false);
         let has_result = move |requirement: &&HostRequirement| match &requirement.kind {
             RequirementKind::Python { path, .. } => {
-                facts.pythons.get(path).is_some_and(|version| version.is_some() || !is_not_installed(path))
+                facts.denied_pythons.contains(path)
+                    || facts.pythons.get(path).is_some_and(|version| version.is_some() || !is_not_installed(path))
             }
             _ => true,
         };
@@ -243,7 +244,7 @@ impl<'a> RequirementHost<'a> {
             }
             RequirementKind::Python { path, at_least } => match facts.pythons.get(path) {
                 None => unknown(),
-                Some(None) => (missing, "no working Python for an ordinary user".to_owned()),
+                Some(None) => (missing, "not a Python that an ordinary user can run".to_owned()),
                 Some(Some(version)) => (state(version >= at_least), version.to_string()),
             },
             // A service that changes to another user loses the right of root.

@@ -4,7 +4,7 @@
 use super::Safety;
 use crate::desired::DesiredHost;
 use crate::inventory::is_only_local;
-use crate::model::HostName;
+use crate::model::{HostName, fold};
 use crate::plan::{PlanInput, Refusal, Step};
 use core::net::IpAddr;
 use std::collections::BTreeSet;
@@ -23,6 +23,7 @@ struct LocalName<'a> {
 /// Other ports only get a warning, because their service may listen on all addresses and work: those of an instance that has
 /// been healthy, and those without `inbound`.
 pub(in crate::plan) fn judge(input: &PlanInput<'_>, steps: &[Step], safety: &mut Safety) {
+    warn_of_failed_lookups(input, safety);
     let local_names: Vec<_> = input.platform.hosts.values().filter_map(|host| LocalName::of(input, host)).collect();
     if local_names.is_empty() {
         return;
@@ -42,6 +43,20 @@ pub(in crate::plan) fn judge(input: &PlanInput<'_>, steps: &[Step], safety: &mut
         } else if !ports.is_empty() {
             safety.warn(Refusal::HOST_NAME, format!("{}; {}", name.message(), name.help()));
         }
+    }
+}
+
+/// Without this, a plan that says nothing of a name would seem to have checked it.
+fn warn_of_failed_lookups(input: &PlanInput<'_>, safety: &mut Safety) {
+    let has_failed = |name: &&HostName| input.host(name).is_some_and(|seen| seen.facts.addresses.lookup_failed);
+    let hosts: Vec<&HostName> = input.platform.hosts.keys().filter(has_failed).collect();
+    if !hosts.is_empty() {
+        let message = format!(
+            "{}: the lookup of the host's own `address` has failed or timed out, so that name is not checked; \
+             try `getent ahosts NAME` there, or declare an IP address",
+            fold::hosts(hosts)
+        );
+        safety.warn(Refusal::HOST_NAME, message);
     }
 }
 

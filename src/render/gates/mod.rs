@@ -29,7 +29,8 @@ pub struct Gates {
     /// The paths between running instances; absent if there is none to try.
     #[serde(skip_serializing_if = "NetworkReport::is_empty")]
     pub network: NetworkReport,
-    /// The outcome of that plan; `Unobserved` also if only hosts that could not try their paths block it.
+    /// The outcome of that plan. It is also `Unobserved` if all gates hold, no path is closed, and a host has not answered the
+    /// check of the network.
     #[serde(skip)]
     pub outcome: Outcome,
 }

@@ -54,9 +54,7 @@ fn a_missing_python_is_refused_although_nothing_restarts() {
     let mut inventory = converged(&declared(BOOTS, NUMBERED, STORES));
     facts(&mut inventory, "node1").pythons.insert("/opt/python".to_owned(), None);
     let changed = declared(&format!(r#"{BOOTS} python "/opt/python";"#), NUMBERED, STORES);
-    assert!(
-        findings(&changed, &inventory, "python")[0].starts_with("refused: node1: /opt/python is no working Python")
-    );
+    assert!(findings(&changed, &inventory, "python")[0].starts_with("refused: node1: /opt/python is not a Python"));
 }
 
 #[test]
@@ -67,7 +65,7 @@ fn the_usual_python_is_refused_if_it_is_installed_and_does_not_work() {
     broken.commands.insert("python3".to_owned(), true);
     broken.pythons.insert("/usr/bin/python3".to_owned(), None);
     let refusal = &findings(&platform, &inventory, "python")[0];
-    assert!(refusal.starts_with("refused: node1: /usr/bin/python3 is no working Python"), "{refusal}");
+    assert!(refusal.starts_with("refused: node1: /usr/bin/python3 is not a Python"), "{refusal}");
 }
 
 #[test]

@@ -5,7 +5,7 @@ use crate::platform::drive::{Applied, How, apply_plan, converge, observe, paused
 use es_cluster::apply::{EventKind, EventSubject, try_network};
 use es_cluster::desired::{Platform, PortAddress};
 use es_cluster::host::ConnectEnd;
-use es_cluster::inventory::{NetworkFault, NotObserved, Observation};
+use es_cluster::inventory::{FirewallKind, NetworkFault, NotObserved, Observation};
 use es_cluster::model::Name;
 use es_cluster::plan::{Outcome, PlanInput, PlanOptions, StepKind, plan, rehearsal_on};
 use es_cluster::render;
@@ -46,6 +46,18 @@ async fn running(platform: &Platform) -> SimCluster {
     let cluster = SimCluster::new(platform, Behaviour::default(), 1);
     converge(&cluster, platform, &How::default()).await.assert_done();
     cluster
+}
+
+/// A change of the stores whose canary never becomes ready, with these further faults.
+async fn failed_rollout(faults: Faults) -> Applied {
+    let cluster = running(&declared("", HOSTS, ROLES)).await;
+    let changed = declared("", HOSTS, r#"store on="node[1-3]" { note "second"; }; agent on="app[1-40]""#);
+    cluster.declare(&changed);
+    let inventory = observe(&cluster, &changed).await;
+    let stores = changed.declared.values().filter(|instance| instance.id.role.as_str() == "store");
+    let bad = stores.map(|instance| (instance.content_generation, GenerationFault::NeverReady)).collect();
+    with_faults(&cluster, Faults { bad, ..faults });
+    apply_plan(&cluster, &changed, &inventory, plan_of(&changed, &inventory).0, &How::default()).await
 }
 
 #[test]
@@ -121,15 +133,9 @@ fn a_port_without_a_listener_is_neither_open_nor_closed() {
 #[test]
 fn a_failed_gate_names_the_closed_paths_of_its_service() {
     paused(async {
-        let cluster = running(&declared("", HOSTS, ROLES)).await;
-        let changed = declared("", HOSTS, r#"store on="node[1-3]" { note "second"; }; agent on="app[1-40]""#);
-        cluster.declare(&changed);
         let mut faults = closed(["node3".to_owned()], "10.0.0.1", 7001, ConnectEnd::Silent);
         faults.closed_paths.extend(closed(all_apps(), "10.0.0.2", 7000, ConnectEnd::Silent).closed_paths);
-        let stores = changed.declared.values().filter(|instance| instance.id.role.as_str() == "store");
-        faults.bad = stores.map(|instance| (instance.content_generation, GenerationFault::NeverReady)).collect();
-        with_faults(&cluster, faults);
-        let applied = converge(&cluster, &changed, &How::default()).await;
+        let applied = failed_rollout(faults).await;
         assert_eq!(messages(&applied.failure().network), ["node3 can't reach store@node1 at 10.0.0.1:7001: no answer"]);
     });
 }
@@ -137,17 +143,44 @@ fn a_failed_gate_names_the_closed_paths_of_its_service() {
 #[test]
 fn a_failed_gate_names_the_host_that_could_not_try_its_paths() {
     paused(async {
-        let cluster = running(&declared("", HOSTS, ROLES)).await;
-        let changed = declared("", HOSTS, r#"store on="node[1-3]" { note "second"; }; agent on="app[1-40]""#);
-        cluster.declare(&changed);
-        let inventory = observe(&cluster, &changed).await;
-        let stores = changed.declared.values().filter(|instance| instance.id.role.as_str() == "store");
-        let bad = stores.map(|instance| (instance.content_generation, GenerationFault::NeverReady)).collect();
-        with_faults(&cluster, Faults { bad, failing_path_testers: [host("node3")].into(), ..Faults::default() });
-        let applied =
-            apply_plan(&cluster, &changed, &inventory, plan_of(&changed, &inventory).0, &How::default()).await;
-        let [warning] = network_warnings(&applied)[..] else { panic!("{}", applied.report()) };
-        assert!(warning.contains("a closed one may be the cause: node3 could not try the network"), "{warning}");
+        let node3 = || [host("node3")].into();
+        for (faults, why) in [
+            (Faults { failing_path_testers: node3(), ..Faults::default() }, "node3 could not try the network"),
+            (Faults { without_python: node3(), ..Faults::default() }, "the paths from node3 are not tried"),
+        ] {
+            let applied = failed_rollout(faults).await;
+            let [warning] = network_warnings(&applied)[..] else { panic!("{}", applied.report()) };
+            assert!(warning.starts_with(&format!("a closed path may be the cause: {why}")), "{warning}");
+        }
+    });
+}
+
+#[test]
+fn a_failed_gate_does_not_blame_the_network_for_a_port_without_a_listener() {
+    paused(async {
+        let sources = ["node1", "node2", "node3"].map(str::to_owned);
+        let applied = failed_rollout(closed(sources, "10.0.0.1", 7001, ConnectEnd::Refused)).await;
+        assert_eq!((messages(&applied.failure().network), network_warnings(&applied)), (vec![], vec![]));
+    });
+}
+
+#[test]
+fn the_help_for_a_firewall_asks_for_the_address_of_each_client_that_is_left_out() {
+    paused(async {
+        let hosts = r#""node[1-3]" address="10.0.0.[1-3]"; "app[1-3]" address="app[1-3]""#;
+        let platform = declared("", hosts, r#"store on="node[1-3]"; agent on="app[2-3]""#);
+        let cluster = running(&platform).await;
+        let mut inventory = observe(&cluster, &platform).await;
+        for name in ["app1", "app2", "app3"] {
+            inventory.hosts.insert(host(name), Observation::Unseen(NotObserved { why: "left out".to_owned() }));
+        }
+        let faults = closed(["node1".to_owned()], "10.0.0.2", 7001, ConnectEnd::Silent);
+        with_faults(&cluster, Faults { firewall: Some(FirewallKind::Ufw), ..faults });
+        let report = try_network(&platform, &inventory, &cluster, &PlanOptions::default()).await;
+        let (edits, command) = report.closed[0].help.split_once(", then run: ").expect("edits and a command");
+        assert_eq!(["give app1", "give app2", "give app3"].map(|edit| edits.contains(edit)), [false, true, true]);
+        let expected = "esplan firewall node2 --format ufw --without app1 --without app2 --without app3 | ";
+        assert!(command.starts_with(expected), "{command}");
     });
 }
 
@@ -163,7 +196,7 @@ fn a_run_and_gates_without_a_host_say_that_its_paths_are_not_tried() {
         let applied = apply_plan(&cluster, &platform, &inventory, plan, &How::default()).await;
         applied.assert_done();
         let [warning] = network_warnings(&applied)[..] else { panic!("{}", applied.report()) };
-        assert!(warning.starts_with("app7 could not be observed, so the paths"), "{warning}");
+        assert!(warning.starts_with("app7 could not be observed, so no path"), "{warning}");
 
         let mut inventory = observe(&cluster, &platform).await;
         inventory.hosts.insert(host("app7"), Observation::Unseen(NotObserved { why: "left out".to_owned() }));

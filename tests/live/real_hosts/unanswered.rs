@@ -45,27 +45,51 @@ fn init_writes_addresses_and_sudo_although_no_resolver_answers() {
 
 #[test]
 #[ignore = "waits for time limits"]
-fn the_plan_refuses_a_python_that_hangs_or_is_broken_and_no_wrapper_that_works() {
+fn the_plan_refuses_a_python_that_hangs_or_is_broken_and_says_if_it_may_not_start_one() {
     let lab = Lab::over_ssh("pythons", canary::CLUSTER, Machines::up(3, "root", false));
     lab.edit("redis \"6.2.7\"", "redis \"6.2.14\"");
     lab.esplan(&["lock"]).expect(0);
     for (script, is_refused) in PYTHONS {
         wrap_python(&lab, script);
         let plan = lab.esplan(&[]).expect(if is_refused { 7 } else { 0 }).text();
-        assert_eq!(plan.contains("node2: /usr/bin/python3 is no working Python"), is_refused, "{script}\n{plan}");
+        assert_eq!(plan.contains("node2: /usr/bin/python3 is not a Python"), is_refused, "{script}\n{plan}");
     }
+    lab.machines.as_ref().expect("machines").inside("node2", "chmod 700 /usr/bin/python3");
+    let plan = lab.esplan(&[]).expect(0).text();
+    let unknown = plan.lines().find(|line| line.trim_start().starts_with("unknown  python"));
+    assert!(unknown.is_some_and(|line| line.ends_with("node2")), "{plan}");
+}
+
+#[test]
+#[ignore = "waits for time limits"]
+fn the_plan_says_that_a_name_is_not_checked_if_its_resolver_does_not_answer() {
+    let lab = Lab::over_ssh("lookup", canary::CLUSTER, Machines::up(3, "root", false));
+    lab.edit("redis \"6.2.7\"", "redis \"6.2.14\"");
+    let [first, second, third] = [1, 2, 3].map(|number| lab.address(number));
+    let named = format!(r#"node2 address="node2" {{ ssh host="{second}"; }}"#);
+    let hosts = format!(r#"node1 address="{first}"; {named}; node3 address="{third}""#);
+    lab.edit(&format!(r#""node[1-3]" address="{}.[1-3]""#, lab.network), &hosts);
+    lab.esplan(&["lock"]).expect(0);
+    lab.machines.as_ref().expect("machines").inside("node2", SILENT_RESOLVER);
+    let plan = lab.esplan(&[]).expect(0).text();
+    assert!(plan.contains("node2: the lookup of the host's own `address` has failed"), "{plan}");
 }
 
 #[test]
 #[ignore = "waits for time limits"]
 fn rules_are_printed_only_if_each_host_answers_or_is_left_out() {
-    let lab = canary::converged(Lab::over_ssh("rules", canary::CLUSTER, Machines::up(3, "root", false)));
+    let lab = Lab::over_ssh("rules", canary::CLUSTER, Machines::up(3, "root", false));
+    let path = lab.controller.join("modules/redis.kdl");
+    let module = fs::read_to_string(&path).expect("the module");
+    fs::write(path, module.replace(r#"inbound from="clients""#, r#"inbound from="members""#)).expect("the module");
+    let lab = canary::converged(lab);
     lab.machines.as_ref().expect("machines").make("kill", "node3");
     let rules = ["firewall", "node1", "--format", "nftables"];
     let refused = lab.esplan(&rules).expect(3);
     assert!(refused.stdout.is_empty() && refused.text().contains("add --without node3"), "{}", refused.text());
     let printed = lab.esplan(&[&rules[..], &["--without", "node3"]].concat()).expect(0).stdout;
-    assert!(printed.contains("dport 6379"), "{printed}");
+    let accepting = printed.lines().find(|line| line.contains("dport 6379") && line.contains("saddr"));
+    assert!(accepting.is_some_and(|line| [2, 3].iter().all(|&n| line.contains(&lab.address(n)))), "{printed}");
 }
 
 #[test]

@@ -57,7 +57,7 @@ pub struct HostFacts {
     /// instance does not run its declared generation.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub pythons: BTreeMap<String, Option<Version>>,
-    /// The interpreters that the observing user may not start. The user of a service may be allowed to.
+    /// The interpreters that user 65534 may not start. The user of a service may be allowed to.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub denied_pythons: BTreeSet<String>,
     /// The path of its newest interpreter from 3.8 on, which is looked up with them.

@@ -6,6 +6,7 @@ use crate::desired::{DesiredHost, FirewallPort, InboundPort, PathEnd, PortAddres
 use crate::host::{ConnectAttempt, ConnectEnd, TesterGreeting};
 use crate::inventory::{FirewallKind, NetworkFault, NetworkReport, Observation, is_only_local, printable};
 use crate::model::{HostName, InstanceId, ServiceName, fold};
+use core::cell::OnceCell;
 use core::net::IpAddr;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -35,6 +36,8 @@ struct PathJudge<'n> {
     /// The address of each host for the others.
     addresses: BTreeMap<&'n HostName, IpAddr>,
     all_addresses: BTreeSet<IpAddr>,
+    /// Computed for the first closed path.
+    firewall_ports: OnceCell<Vec<FirewallPort>>,
 }
 
 pub(super) fn judge_paths<'n>(
@@ -101,7 +104,8 @@ impl<'n> PathJudge<'n> {
             Some((&host.name, seen.facts.addresses.for_others(&host.address)?))
         };
         let addresses: BTreeMap<_, _> = check.platform.hosts.values().filter_map(address).collect();
-        Self { check, results, all_addresses: addresses.values().copied().collect(), addresses }
+        let all_addresses = addresses.values().copied().collect();
+        Self { check, results, addresses, all_addresses, firewall_ports: OnceCell::new() }
     }
 
     fn attempt(&self, from: &HostName, to: &PortAddress) -> Option<ConnectAttempt> {
@@ -212,18 +216,14 @@ impl<'n> PathJudge<'n> {
         format!("{}, then run: {command}", edits.join("; "))
     }
 
-    /// The clients of a host that are declared by a name and were not observed. Its rules need their IP addresses.
+    /// The clients of a host that are declared by a name, and have not told the IP address that its rules need.
     fn clients_without_address(&self, target: &HostName) -> Vec<&DesiredHost> {
-        let lacks_address =
-            |host: &&DesiredHost| !self.check.is_observed(&host.name) && host.address.parse::<IpAddr>().is_err();
-        let mut hosts: Vec<&DesiredHost> = self.check.platform.hosts.values().filter(lacks_address).collect();
-        if !hosts.is_empty() {
-            let ports = self.check.network.firewall();
-            let own_ports = ports.iter().filter(|one| one.port.instance.host == *target);
-            let clients: BTreeSet<&HostName> = own_ports.flat_map(FirewallPort::sources).collect();
-            hosts.retain(|host| clients.contains(&host.name));
-        }
-        hosts
+        let ports = self.firewall_ports.get_or_init(|| self.check.network.firewall());
+        let own_ports = ports.iter().filter(|one| one.port.instance.host == *target);
+        let clients: BTreeSet<&HostName> = own_ports.flat_map(FirewallPort::sources).collect();
+        let untold = clients.into_iter().filter(|client| *client != target && !self.addresses.contains_key(client));
+        let hosts = untold.filter_map(|client| self.check.platform.hosts.get(client));
+        hosts.filter(|host| host.address.parse::<IpAddr>().is_err()).collect()
     }
 }
 

@@ -54,8 +54,9 @@ impl Run<'_> {
         let check = NetworkCheck::new(self.platform, self.inventory, self.connections);
         let is_source =
             |id: &InstanceId| self.platform.declared.get(id).is_some_and(|one| services.contains(&one.service));
-        let is_wanted =
-            |path: &NetworkPath<'_>| is_source(path.source) && check.ends_of(path).all(|id| self.is_installed(id));
+        // The paths of an unobserved host are reported as not tried.
+        let may_be_installed = |id: &InstanceId| self.is_installed(id) || !check.is_observed(&id.host);
+        let is_wanted = |path: &NetworkPath<'_>| is_source(path.source) && check.ends_of(path).all(may_be_installed);
         let search = tokio::time::timeout(SEARCH_WITHIN, check.try_paths(is_wanted, |_| false));
         let Ok(TriedPaths { report, .. }) = search.await else {
             self.warn_of_unproven_paths(&format!(

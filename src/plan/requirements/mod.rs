@@ -244,7 +244,7 @@ impl<'a> RequirementHost<'a> {
             }
             RequirementKind::Python { path, at_least } => match facts.pythons.get(path) {
                 None => unknown(),
-                Some(None) => (missing, "not a Python that an ordinary user can run".to_owned()),
+                Some(None) => (missing, "not a Python that all users can run".to_owned()),
                 Some(Some(version)) => (state(version >= at_least), version.to_string()),
             },
             // A service that changes to another user loses the right of root.

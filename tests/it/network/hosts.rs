@@ -5,7 +5,7 @@ use es_cluster::cases::{converged, empty_hosts};
 use es_cluster::desired::Platform;
 use es_cluster::inventory::{HostFacts, Inventory, Observation};
 use es_cluster::model::Version;
-use es_cluster::plan::{PlanInput, PlanOptions, plan};
+use es_cluster::plan::{PlanInput, PlanOptions, plan, requirement_checks};
 
 const BOOTS: &str = r#"supervisor "supervisord" boot=#true;"#;
 const NUMBERED: &str = r#""node[1-3]" address="10.0.0.[1-3]""#;
@@ -47,6 +47,27 @@ fn a_name_on_loopback_keeps_no_healthy_instance_from_a_restart() {
     facts(&mut inventory, "node2").addresses.names.insert("node2".to_owned(), None);
     let changed = declared(BOOTS, NAMED, r#"store on="node[1-3]" { note "second"; }"#);
     assert!(findings(&changed, &inventory, "host-name")[0].starts_with("warning"));
+}
+
+#[test]
+fn a_name_that_could_not_be_looked_up_is_warned_of() {
+    let platform = declared(BOOTS, NAMED, STORES);
+    let mut inventory = empty_hosts(&platform);
+    facts(&mut inventory, "node2").addresses.lookup_failed = true;
+    let [warning] = &findings(&platform, &inventory, "host-name")[..] else { panic!("one finding") };
+    assert!(warning.starts_with("warning: node2: the lookup of the host's own `address` has failed"), "{warning}");
+}
+
+#[test]
+fn a_python_that_may_not_be_started_is_listed_as_unknown() {
+    let platform = declared(BOOTS, NUMBERED, STORES);
+    let mut inventory = empty_hosts(&platform);
+    facts(&mut inventory, "node2").denied_pythons.insert("/usr/bin/python3".to_owned());
+    let input = PlanInput { platform: &platform, inventory: &inventory, options: &PlanOptions::default() };
+    let pythons = requirement_checks(&input).into_iter().filter(|check| check.need == "python");
+    let rows: Vec<_> = pythons.map(|check| (check.state.word(), check.hosts)).collect();
+    assert_eq!(rows, [("unknown", [host("node2")].into())]);
+    assert_eq!(findings(&platform, &inventory, "python"), [""; 0]);
 }
 
 #[test]

@@ -156,6 +156,25 @@ fn a_failed_gate_names_the_host_that_could_not_try_its_paths() {
 }
 
 #[test]
+fn a_failed_gate_names_the_host_that_is_left_out() {
+    paused(async {
+        let cluster = running(&declared("", HOSTS, ROLES)).await;
+        let changed = declared("", HOSTS, r#"store on="node[1-3]"; agent on="app[1-40]" { python "/opt/python"; }"#);
+        cluster.declare(&changed);
+        let mut inventory = observe(&cluster, &changed).await;
+        inventory.hosts.insert(host("app7"), Observation::Unseen(NotObserved { why: "left out".to_owned() }));
+        let options = PlanOptions { without: [host("app7")].into(), ..PlanOptions::default() };
+        let (plan, _) = plan(&PlanInput { platform: &changed, inventory: &inventory, options: &options });
+        let agents = changed.declared.values().filter(|instance| instance.id.role.as_str() == "agent");
+        let bad = agents.map(|instance| (instance.content_generation, GenerationFault::NeverReady)).collect();
+        with_faults(&cluster, Faults { bad, ..Faults::default() });
+        let applied = apply_plan(&cluster, &changed, &inventory, plan, &How::default()).await;
+        let [warning] = network_warnings(&applied)[..] else { panic!("{}", applied.report()) };
+        assert!(warning.starts_with("a closed path may be the cause: app7 could not be observed"), "{warning}");
+    });
+}
+
+#[test]
 fn a_failed_gate_does_not_blame_the_network_for_a_port_without_a_listener() {
     paused(async {
         let sources = ["node1", "node2", "node3"].map(str::to_owned);

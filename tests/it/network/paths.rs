@@ -162,15 +162,15 @@ fn a_failed_gate_names_the_host_that_is_left_out() {
         let changed = declared("", HOSTS, r#"store on="node[1-3]"; agent on="app[1-40]" { python "/opt/python"; }"#);
         cluster.declare(&changed);
         let mut inventory = observe(&cluster, &changed).await;
-        inventory.hosts.insert(host("app7"), Observation::Unseen(NotObserved { why: "left out".to_owned() }));
-        let options = PlanOptions { without: [host("app7")].into(), ..PlanOptions::default() };
+        inventory.hosts.insert(host("node3"), Observation::Unseen(NotObserved { why: "left out".to_owned() }));
+        let options = PlanOptions { without: [host("node3")].into(), ..PlanOptions::default() };
         let (plan, _) = plan(&PlanInput { platform: &changed, inventory: &inventory, options: &options });
         let agents = changed.declared.values().filter(|instance| instance.id.role.as_str() == "agent");
         let bad = agents.map(|instance| (instance.content_generation, GenerationFault::NeverReady)).collect();
         with_faults(&cluster, Faults { bad, ..Faults::default() });
         let applied = apply_plan(&cluster, &changed, &inventory, plan, &How::default()).await;
-        let [warning] = network_warnings(&applied)[..] else { panic!("{}", applied.report()) };
-        assert!(warning.starts_with("a closed path may be the cause: app7 could not be observed"), "{warning}");
+        let [warning] = network_warnings(&applied)[..] else { panic!("{:?}", applied.plan.refusals) };
+        assert!(warning.starts_with("a closed path may be the cause: node3 could not be observed"), "{warning}");
     });
 }
 

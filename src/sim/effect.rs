@@ -381,6 +381,9 @@ impl SimHost {
         if !may_start {
             return Err(stop("no space left on device"));
         }
+        if world.faults.unstartable.contains(&id) {
+            return Err(stop("it ended too quickly too often"));
+        }
         let simulated = world.hosts.get_mut(&self.name).and_then(|machine| machine.instances.get_mut(id.role.as_str()));
         if let Some(simulated) = simulated {
             simulated.write();

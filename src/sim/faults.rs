@@ -30,6 +30,8 @@ pub struct Faults {
     pub without_python: BTreeSet<HostName>,
     /// The firewall that all hosts use.
     pub firewall: Option<FirewallKind>,
+    /// Instances whose start fails with every generation.
+    pub unstartable: BTreeSet<InstanceId>,
     /// Instances whose process does not end when it is stopped.
     pub stuck: BTreeSet<InstanceId>,
     /// Hosts that get a corrupt artifact.

@@ -13,6 +13,9 @@ use std::time::Duration;
 /// Longest search for closed paths after a failed gate. A rollback waits for it.
 const SEARCH_WITHIN: Duration = Duration::from_secs(20);
 
+/// The help if that search has no answer.
+const TRY_AGAIN: &str = "run `esplan gates`";
+
 impl Run<'_> {
     /// Tries the paths that begin or end at these instances, with a listener on each port that has none yet.
     pub(crate) async fn try_paths(&self, instances: &[InstanceId]) -> Result<(), StepError> {
@@ -34,7 +37,8 @@ impl Run<'_> {
         Err(StepError::new(Cause::Network(faults), why))
     }
 
-    /// The closed paths that can explain a failed gate: those from the service, and those of the lines that it is judged by.
+    /// The closed paths that can explain a failed start or gate: those from the service, and those of the lines that it is
+    /// judged by.
     pub(crate) async fn closed_paths_behind(
         &self,
         subject: &EventSubject,
@@ -59,23 +63,22 @@ impl Run<'_> {
         let is_wanted = |path: &NetworkPath<'_>| is_source(path.source) && check.ends_of(path).all(may_be_installed);
         let search = tokio::time::timeout(SEARCH_WITHIN, check.try_paths(is_wanted, |_| false));
         let Ok(TriedPaths { report, .. }) = search.await else {
-            self.warn_of_unproven_paths(&format!(
-                "the check of the network has not ended within {} s",
-                SEARCH_WITHIN.as_secs()
-            ))
-            .await;
+            let why = format!("the check of the network has not ended within {} s", SEARCH_WITHIN.as_secs());
+            self.warn_of_unproven_paths(&why, TRY_AGAIN).await;
             return Vec::new();
         };
-        for fault in report.unanswered.iter().chain(&report.unproven) {
-            self.warn_of_unproven_paths(&fault.message).await;
+        for fault in &report.unanswered {
+            self.warn_of_unproven_paths(&fault.message, TRY_AGAIN).await;
+        }
+        for fault in &report.unproven {
+            self.warn_of_unproven_paths(&fault.message, &fault.help).await;
         }
         report.closed
     }
 
     /// Without this, a failure that names no closed path would seem to rule one out.
-    async fn warn_of_unproven_paths(&self, why: &str) {
-        let text = format!("a closed path may be the cause: {why}; run `esplan gates`");
-        self.warn(EventSubject::Network {}, text).await;
+    async fn warn_of_unproven_paths(&self, why: &str, help: &str) {
+        self.warn(EventSubject::Network {}, format!("a closed path may be the cause: {why}; {help}")).await;
     }
 
     /// The services that write, carry and forward heartbeats.

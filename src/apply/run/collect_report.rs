@@ -6,6 +6,7 @@ use crate::apply::report::{Cause, FailureReport, NOTHING_ELSE, StepError};
 use crate::host::{FailureKind, ProcessState};
 use crate::inventory::{NetworkFault, printable};
 use crate::model::InstanceId;
+use crate::plan::ActionKind;
 use std::time::Duration;
 use tokio::time::timeout;
 
@@ -49,13 +50,17 @@ impl StepSite<'_> {
     }
 
     async fn faults_of_network(&self, trouble: &StepError) -> Vec<NetworkFault> {
-        match &trouble.cause {
-            Cause::Network(faults) => faults.clone(),
-            Cause::Gate | Cause::Unsafe | Cause::Leader => {
-                Box::pin(self.run.closed_paths_behind(&self.subject, trouble.action)).await
-            }
-            _ => Vec::new(),
+        let may_be_network = match &trouble.cause {
+            Cause::Network(faults) => return faults.clone(),
+            Cause::Gate | Cause::Unsafe | Cause::Leader => true,
+            // A process that can't reach its peers may end so quickly that no gate is asked.
+            Cause::Host(FailureKind::Stop) => trouble.action == Some(ActionKind::Start),
+            _ => false,
+        };
+        if !may_be_network {
+            return Vec::new();
         }
+        Box::pin(self.run.closed_paths_behind(&self.subject, trouble.action)).await
     }
 }
 

@@ -87,7 +87,8 @@ impl RequirementMessage {
                 Self::new(format!("{hosts}: the user {wants} is {has}"), "create the user, or connect as root")
             }
             RequirementTopic::Program { name, install } => {
-                let message = format!("{hosts}: `{name}` is not installed; {needs} it");
+                let message =
+                    format!("{hosts}: `{name}` is not installed, or the login user may not run it; {needs} it");
                 let by_hand = install.as_ref().map_or_else(
                     || format!("install the package that has `{name}`"),
                     |command| format!("run `{command}` there as root"),

@@ -53,7 +53,7 @@ fn warn_of_failed_lookups(input: &PlanInput<'_>, safety: &mut Safety) {
     if !hosts.is_empty() {
         let message = format!(
             "{}: the lookup of the host's own `address` has failed or timed out, so that name is not checked; \
-             try `getent ahosts NAME` there, or declare an IP address",
+             look it up there with `getent ahosts`, or declare an IP address",
             fold::hosts(hosts)
         );
         safety.warn(Refusal::HOST_NAME, message);

@@ -7,7 +7,7 @@ use es_cluster::desired::{Platform, PortAddress};
 use es_cluster::host::ConnectEnd;
 use es_cluster::inventory::{FirewallKind, NetworkFault, NotObserved, Observation};
 use es_cluster::model::Name;
-use es_cluster::plan::{Outcome, PlanInput, PlanOptions, StepKind, plan, rehearsal_on};
+use es_cluster::plan::{ActionKind, Outcome, PlanInput, PlanOptions, StepKind, plan, rehearsal_on};
 use es_cluster::render;
 use es_cluster::sim::{Behaviour, Effect, Faults, GenerationFault, SimCluster};
 use std::collections::{BTreeMap, BTreeSet};
@@ -137,6 +137,17 @@ fn a_failed_gate_names_the_closed_paths_of_its_service() {
         faults.closed_paths.extend(closed(all_apps(), "10.0.0.2", 7000, ConnectEnd::Silent).closed_paths);
         let applied = failed_rollout(faults).await;
         assert_eq!(messages(&applied.failure().network), ["node3 can't reach store@node1 at 10.0.0.1:7001: no answer"]);
+    });
+}
+
+#[test]
+fn a_failed_start_names_the_closed_paths_of_its_service() {
+    paused(async {
+        let faults = closed(["node1".to_owned()], "10.0.0.2", 7001, ConnectEnd::Silent);
+        let unstartable = declared("", HOSTS, ROLES).declared.into_keys().collect();
+        let applied = failed_rollout(Faults { unstartable, ..faults }).await;
+        assert_eq!(applied.failure().action, Some(ActionKind::Start));
+        assert_eq!(messages(&applied.failure().network), ["node1 can't reach store@node2 at 10.0.0.2:7001: no answer"]);
     });
 }
 

@@ -97,8 +97,11 @@ fn one_host_runs_a_job_at_each_time() {
     lab.esapply(&[]).expect(0);
     let limit = "its time limit has passed";
     until("its limit", Duration::from_mins(1), || lab.esplan(&["jobs"]).stdout.contains(limit));
-    let status = lab.esplan(&["status"]).expect(4).stdout;
-    assert!(status.contains("job ticker/tick") && status.contains(limit), "{status}");
+    // `status` shows only the last fault. On a busy machine that may be a missed run, until the next one reaches its limit.
+    until("its limit in the status", Duration::from_mins(1), || {
+        let status = lab.esplan(&["status"]);
+        status.code == 4 && status.stdout.lines().any(|line| line.contains("job ticker/tick") && line.contains(limit))
+    });
     // Without a schedule the program that runs the jobs leaves the hosts.
     lab.edit(schedule, "");
     lab.edit("schedule \"clean\" every=\"3s\"; ", "");

@@ -23,6 +23,7 @@ use crate::apply::{ApplyOptions, ApplyOutcome, RunEnd, apply};
 use crate::pki::Signers;
 use crate::plan::{Outcome, Plan, Provenance, Request};
 use crate::progress;
+use crate::render::{self, RolePlaces};
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -169,8 +170,10 @@ impl ApplyCommand {
             provenance = saved.made.map(|made| (path, made));
         }
         self.show(&planned, provenance.as_ref().map(|(_, made)| made), terminal);
-        self.view(&planned, terminal).write_plan_report(&planned.report, &planned.platform)?;
-        if !has_steps(&planned.plan)? {
+        // The test report of the run replaces that of the plan.
+        plan::write_reports(&args.run.reports(), &planned, &RolePlaces::new())?;
+        let way_out = render::way_out(&planned.plan, &planned.report, "esplan");
+        if !has_steps(&planned.plan).map_err(|error| error.with_better_help(way_out))? {
             return failed_change::error(&planned.report).map_or(Ok(None), Err);
         }
         let signers = signers::of_plan(&planned.plan, &planned.platform, &load::beside(&args.common.file, "")).await?;

@@ -23,6 +23,7 @@ Examples:
   esplan --detailed-exitcode           also exit with 2 if there are changes, for a pipeline
   esplan --report plan.md --report plan.xml --out plan.json
                                        also write a comment, a test report and the plan to files
+  esplan -v                            show every file, step and gate
   esplan --only node1 --diff full      plan one host, and show full diffs
   esplan status                        show the state of every instance
   esplan manual problems               what to do when something does not work")]
@@ -81,6 +82,9 @@ pub enum EsplanCommand {
         /// How to print the state.
         #[arg(long, value_enum, default_value_t)]
         format: PlainFormat,
+        /// The part of the platform.
+        #[command(flatten)]
+        selection: Selection,
         /// The snapshot to use.
         #[command(flatten)]
         snapshot: ObservedFlag,
@@ -104,6 +108,9 @@ pub enum EsplanCommand {
         /// The part of the platform.
         #[command(flatten)]
         selection: Selection,
+        /// Leave out this dead host; its instances count as down. Can be given several times.
+        #[arg(long, value_name = "HOST")]
+        without: Vec<String>,
         /// Treat this refusal as waived, as a plan would. Can be given several times.
         #[arg(long, value_name = "NAME=REASON")]
         waive: Vec<String>,

@@ -1,10 +1,11 @@
 //! The smaller commands of `esplan`.
 
 use super::current_runs;
+use super::edits;
 use super::error::CliError;
 use super::exit::Exit;
 use super::files::DiskFiles;
-use super::flags::{CommonFlags, ObservedFlag};
+use super::flags::{CommonFlags, ObservedFlag, Selection};
 use super::format::PlainFormat;
 use super::jobs;
 use super::load;
@@ -12,6 +13,7 @@ use super::observe::ObservedPlatform;
 use super::past_durations;
 use super::planning;
 use super::readings;
+use super::selection;
 use super::terminal::Terminal;
 use crate::artifact;
 use crate::config;
@@ -21,19 +23,21 @@ use crate::inventory::{Snapshot, UnchangedFiles, zone_losses};
 use crate::model::HostName;
 use crate::plan::rehearsal;
 use crate::probe;
-use crate::render::{self, GraphFormat, count};
+use crate::render::{self, Detail, GraphFormat, count};
 use std::collections::BTreeSet;
 use std::path::Path;
 
 /// `esplan status`: the state of every instance and service.
 pub(crate) async fn status(
     common: &CommonFlags,
+    selection: &Selection,
     snapshot: &ObservedFlag,
     format: PlainFormat,
     terminal: &Terminal,
 ) -> Result<Exit, CliError> {
     let snapshot = snapshot.observed.as_deref();
     let (declared, _) = load::declared(common, snapshot).await?;
+    let options = selection::of_targets(selection, &[], &declared)?;
     let ObservedPlatform { platform, inventory, connections } =
         planning::observe_platform(common, snapshot, false, declared, &BTreeSet::new(), &BTreeSet::new()).await?;
     current_runs::tell(&inventory, terminal);
@@ -61,11 +65,13 @@ pub(crate) async fn status(
         }
     }
     let status = status.with_zones(&platform, &losses);
+    let status = status.of_selection(&platform, &inventory, &options, &selection.all_targets().join(", "));
     terminal.print(&match format {
+        PlainFormat::Text if terminal.detail() == Detail::Brief => status.brief(terminal.colour()),
         PlainFormat::Text => status.text(terminal.colour()),
         PlainFormat::Json => status.json(),
     });
-    Ok(if !inventory.hosts.values().all(|host| host.seen().is_some()) {
+    Ok(if status.unobserved > 0 && !inventory.hosts.values().all(|host| host.seen().is_some()) {
         Exit::Unobserved
     } else if status.healthy {
         Exit::Done
@@ -106,6 +112,7 @@ pub(crate) async fn observe(
         planning::observe_platform(common, None, verify, declared, &BTreeSet::new(), &BTreeSet::new()).await?;
     if let Some(connections) = &connections {
         inventory.durations = past_durations::read(&platform, &inventory, connections).await;
+        inventory.applied_files = edits::read_applied(&platform, &inventory, connections).await;
         let running = probe::running_with_stop_rules(&platform, &inventory);
         probe::check_stop_rules(&platform, &mut inventory, &running, &*connections.services()).await;
     }

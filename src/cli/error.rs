@@ -41,6 +41,15 @@ impl CliError {
         }
     }
 
+    /// The same with another help, if there is one.
+    #[must_use]
+    pub fn with_better_help(self, better: Option<String>) -> Self {
+        match self {
+            Self::Plain { message, help, exit } => Self::Plain { message, help: better.or(help), exit },
+            other @ Self::Diagnostics(_) => other,
+        }
+    }
+
     /// Mistakes in the operator's files, with the texts that they point into.
     pub fn from_diagnostics(diagnostics: Diagnostics, sources: &Sources) -> Self {
         Self::Diagnostics(diagnostics.into_reports(sources))

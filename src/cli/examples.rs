@@ -23,7 +23,8 @@ pub(super) const STATUS: &str = "\
 Exit codes: 0 healthy, 1 error, 3 a host could not be observed, 4 unhealthy.
 
 Examples:
-  esplan status                        show every instance and service
+  esplan status                        show all services, and each instance that is not well
+  esplan status node1 -v               show a row for each instance of one host
   esplan status --format json          print the state for a monitoring system
   esplan status --observed fleet.json  show the state in a snapshot";
 
@@ -42,7 +43,7 @@ Exit codes: 0 a rollout would pass, 3 a host could not be observed, 4 a gate wou
 
 Examples:
   esplan gates                         check all services
-  esplan gates --only node1            check the instances on one host, and their services
+  esplan gates node1                   check the instances on one host, and their services
   esplan gates --format json           print the answers for programs";
 
 /// `esplan explain`.

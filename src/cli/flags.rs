@@ -1,7 +1,7 @@
 //! Flags that several commands share. The doc comments are the help texts.
 
-use super::format::PlainFormat;
-use crate::render::DiffStyle;
+use super::format::{PlainFormat, ReportFile};
+use crate::render::{DiffStyle, Format};
 use clap::{Args, ValueEnum};
 use std::path::PathBuf;
 use std::time::Duration;
@@ -18,7 +18,7 @@ pub struct CommonFlags {
     /// Print no colours, even on a terminal. `NO_COLOR` does the same.
     #[arg(long, global = true)]
     pub no_color: bool,
-    /// Log more to standard error; -vvv logs everything.
+    /// Show every file, step, instance and action, and log more to standard error; -vvv logs everything.
     #[arg(short, long, action = clap::ArgAction::Count, global = true)]
     pub verbose: u8,
 }
@@ -34,12 +34,19 @@ pub struct ObservedFlag {
 /// Chooses a part of the platform.
 #[derive(Debug, Clone, Args)]
 pub struct Selection {
-    /// Only this role, service, host, role@host or zone:NAME; can be given several times.
+    /// A role, a service, a host, role@host, zone:NAME, or `all`, which is the default.
+    #[arg(value_name = "TARGET")]
+    pub targets: Vec<String>,
+    /// The same as TARGET; can be given several times.
     #[arg(long, value_name = "TARGET")]
     pub only: Vec<String>,
-    /// Leave out this dead host; its instances count as down. Can be given several times.
-    #[arg(long, value_name = "HOST")]
-    pub without: Vec<String>,
+}
+
+impl Selection {
+    /// The targets in both spellings.
+    pub fn all_targets(&self) -> Vec<String> {
+        [self.targets.as_slice(), &self.only].concat()
+    }
 }
 
 /// Flags that shape a plan.
@@ -68,9 +75,9 @@ pub struct PlanFlags {
 /// How much of each file's diff to show.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum DiffAmount {
-    /// Full unified diffs.
+    /// Full unified diffs, in the full form of a plan.
     Full,
-    /// The first lines of each diff.
+    /// The changed lines of a small change; with -v the first lines of each diff.
     Short,
     /// File names only.
     None,
@@ -88,7 +95,11 @@ pub struct RunFlags {
     /// Wait this long for a host that another run has locked, e.g. 10m. For a scheduled job it is always at least 10m.
     #[arg(long, value_name = "DURATION", value_parser = duration, default_value = "0s")]
     pub lock_timeout: Duration,
-    /// Write a test report (JUnit XML) of the run to this file; each host and each gate is a case.
+    /// Also write a report to this file. Its extension chooses the format: .xml (JUnit) is the run, with a case for each
+    /// host and gate; .md, .html, .json and .txt are the plan. Can be given several times.
+    #[arg(long, value_name = "FILE", value_parser = ReportFile::parse)]
+    pub report: Vec<ReportFile>,
+    /// The same as --report FILE.xml, for a file of any name.
     #[arg(long, value_name = "FILE")]
     pub junit: Option<PathBuf>,
     /// Print only problems and the outcome. Without --yes, also print the plan to confirm.
@@ -98,6 +109,14 @@ pub struct RunFlags {
     /// standard error.
     #[arg(long, value_enum, default_value_t)]
     pub format: PlainFormat,
+}
+
+impl RunFlags {
+    /// The files of `--report` and `--junit`.
+    pub fn reports(&self) -> Vec<ReportFile> {
+        let junit = self.junit.clone().map(|path| ReportFile { path, format: Format::Junit });
+        self.report.iter().cloned().chain(junit).collect()
+    }
 }
 
 /// Flags of the commands that act on instances.

@@ -11,20 +11,21 @@ use super::planning;
 use super::selection;
 use super::terminal::Terminal;
 use crate::apply;
+use crate::inventory::root_causes;
 use crate::plan::{Outcome, PlanInput, rehearsal_on, requirement_checks};
-use crate::render;
+use crate::render::{self, Detail, TextOptions};
 
 /// Checks the gates and safety rules of a rollout that would restart everything.
 pub(crate) async fn gates(
     common: &CommonFlags,
-    Selection { only, without }: &Selection,
+    selection: &Selection,
+    without: &[String],
     waive: &[String],
     format: PlainFormat,
     terminal: &Terminal,
 ) -> Result<Exit, CliError> {
     let (platform, _) = load::declared(common, None).await?;
-    let mut options = selection::selected(only, without, &platform)?;
-    selection::refuse_empty(&options, only, &platform)?;
+    let mut options = selection::of_targets(selection, without, &platform)?;
     options.waivers = selection::waivers(waive)?;
     let connections = planning::connect(common, &platform)?;
     let inventory = observe::inventory(&platform, &connections, &options.without, false).await;
@@ -39,7 +40,14 @@ pub(crate) async fn gates(
         PlainFormat::Text => {
             let requirements =
                 requirement_checks(&PlanInput { platform: &platform, inventory: &inventory, options: &options });
-            gates.text(terminal.colour(), terminal.width()) + &render::needs(&requirements, terminal.colour())
+            let (colour, width) = (terminal.colour(), terminal.width());
+            match terminal.detail() {
+                Detail::Full => gates.text(colour, width) + &render::needs(&requirements, colour),
+                Detail::Brief => {
+                    let options = TextOptions { width, colour, ..TextOptions::default() };
+                    gates.brief(&platform, &root_causes(&platform, &inventory), &requirements, &options)
+                }
+            }
         }
         PlainFormat::Json => gates.json(),
     });

@@ -3,7 +3,7 @@
 use super::error::CliError;
 use super::exit::Exit;
 use super::flags::{CommandFlags, CommonFlags, duration};
-use super::format::PlainFormat;
+use super::format::{self, PlainFormat};
 use super::observe::ObservedPlatform;
 use super::run_view::{Replanning, RunView, confirm, exit_of, has_steps};
 use super::terminal::Terminal;
@@ -12,11 +12,11 @@ use super::{current_runs, events, load, planning, selection};
 use crate::apply::{ApplyOutcome, RunEnd, maintain};
 use crate::desired::Platform;
 use crate::host::{Connections as _, Masker};
-use crate::inventory::{Inventory, MaintenanceRecord};
+use crate::inventory::{Durations, Inventory, MaintenanceRecord};
 use crate::model::HostName;
 use crate::plan::{MaintenancePlan, MaintenanceRequest, MaintenanceWork, PlanInput, PlanOptions, plan_maintenance};
 use crate::probe;
-use crate::render::{self, TextOptions};
+use crate::render::{self, Format, RolePlaces, ShownPlan, TextOptions};
 use clap::{ArgGroup, Args};
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
@@ -61,7 +61,11 @@ pub struct MaintainFlags {
 pub(crate) async fn run(common: &CommonFlags, flags: &MaintainFlags, terminal: &Terminal) -> Result<Exit, CliError> {
     let mut command = MaintainCommand { common, flags, terminal, request: request(flags) };
     let mut replanning = Replanning::default();
-    let ended = command.plan_until_done(&mut replanning).await.map_err(|error| replanning.amend(error));
+    let ended = if flags.how.run.report.iter().all(|file| file.format == Format::Junit) {
+        command.plan_until_done(&mut replanning).await.map_err(|error| replanning.amend(error))
+    } else {
+        Err(CliError::with_help("the plan of a maintenance has only its text", "write --report FILE.xml for the run"))
+    };
     let outcome_printed = matches!(ended, Ok(Some(_)));
     let result = ended.map(|outcome| outcome.as_ref().map_or(Exit::Done, exit_of));
     if flags.how.run.format == PlainFormat::Json && !outcome_printed {
@@ -108,7 +112,7 @@ impl MaintainCommand<'_> {
             let planned = self.plan().await?;
             let maintenance = &planned.maintenance;
             self.show(&planned);
-            self.view(&planned).write_plan_report(&maintenance.report, &planned.platform)?;
+            self.write_plan_reports(&planned)?;
             has_steps(&maintenance.plan)?;
             if maintenance.hosts.is_empty() {
                 return Ok(None);
@@ -214,6 +218,14 @@ impl MaintainCommand<'_> {
         let options = TextOptions { width: terminal.width(), colour: terminal.colour(), ..TextOptions::default() };
         let text = render::maintenance(&planned.maintenance, &planned.platform, &options);
         self.view(planned).show(&text);
+    }
+
+    /// The test report of the run replaces that of the plan.
+    fn write_plan_reports(&self, planned: &PlannedMaintenance) -> Result<(), CliError> {
+        let (MaintenancePlan { plan, report, .. }, platform) = (&planned.maintenance, &planned.platform);
+        let shown = ShownPlan { plan, report, platform, durations: &Durations::default(), places: &RolePlaces::new() };
+        let text = || render::plan(Format::Junit, &shown, &TextOptions::default());
+        self.flags.how.run.reports().iter().try_for_each(|file| format::write(&file.path, &text()))
     }
 
     async fn apply(&self, planned: &PlannedMaintenance) -> ApplyOutcome {

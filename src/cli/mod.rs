@@ -7,11 +7,13 @@ pub mod args;
 mod built_in;
 mod claim;
 mod client;
+mod command_groups;
 mod commands;
 mod current_runs;
 mod description;
 mod destroy;
 mod diff;
+mod edits;
 pub mod error;
 mod events;
 mod examples;
@@ -100,12 +102,12 @@ pub fn esplan(modules: &'static Dir<'static>, docs: &Dir<'static>) -> Exit {
             Some(EsplanCommand::Lock(flags)) => lock::lock(&args.common, flags, &terminal).await,
             Some(EsplanCommand::Recover(flags)) => recover::recover(&args.common, flags, &terminal).await,
             Some(EsplanCommand::Modules(flags)) => modules::modules(&args.common, flags, &terminal),
-            Some(EsplanCommand::Gates { format, selection, waive }) => {
-                gates::gates(&args.common, selection, waive, *format, &terminal).await
+            Some(EsplanCommand::Gates { format, selection, without, waive }) => {
+                gates::gates(&args.common, selection, without, waive, *format, &terminal).await
             }
             Some(EsplanCommand::History(flags)) => history::history(&args.common, flags, &terminal).await,
-            Some(EsplanCommand::Status { format, snapshot }) => {
-                commands::status(&args.common, snapshot, *format, &terminal).await
+            Some(EsplanCommand::Status { format, selection, snapshot }) => {
+                commands::status(&args.common, selection, snapshot, *format, &terminal).await
             }
             Some(EsplanCommand::Logs(flags)) => logs::logs(&args.common, flags, &terminal).await,
             Some(EsplanCommand::Jobs(flags)) => jobs::jobs(&args.common, flags, &terminal).await,

@@ -1,5 +1,6 @@
 //! Parses command lines. An option before a command that does not take it there is refused.
 
+use super::command_groups::grouped;
 use crate::inventory::printable;
 use clap::error::ErrorKind;
 use clap::parser::ValueSource;
@@ -14,7 +15,7 @@ const LONGEST: usize = 80;
 /// # Errors
 /// Wrong usage, `--help` and `--version`: clap's own report, ready to be printed.
 pub fn parse<P: Parser>(words: impl IntoIterator<Item = impl Into<OsString> + Clone>) -> Result<P, clap::Error> {
-    let mut command = P::command();
+    let mut command = grouped(P::command());
     let matches = command.try_get_matches_from_mut(words)?;
     if let Some(error) = misplaced(&mut command, &matches) {
         return Err(error);

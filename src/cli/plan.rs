@@ -5,13 +5,13 @@ use super::current_runs;
 use super::error::CliError;
 use super::exit::Exit;
 use super::flags::DiffAmount;
-use super::format;
+use super::format::{self, ReportFile};
 use super::load;
 use super::planning::{self, Demands, Planned};
 use super::saved;
 use super::terminal::Terminal;
 use crate::plan::{Outcome, Plan};
-use crate::render::{self, Format, RolePlaces, ShownPlan, TextOptions};
+use crate::render::{self, Detail, Format, RolePlaces, ShownPlan, TextOptions};
 
 /// Plans, prints the plan, and writes the reports that were asked for.
 pub(crate) async fn show(args: &Esplan, terminal: &Terminal) -> Result<Exit, CliError> {
@@ -28,9 +28,7 @@ pub(crate) async fn show(args: &Esplan, terminal: &Terminal) -> Result<Exit, Cli
         _ => RolePlaces::new(),
     };
     terminal.print(&rendered(args.format, &planned, &places, &text_options(args.plan.diff, terminal)));
-    for report in &args.report {
-        format::write(&report.path, &rendered(report.format, &planned, &places, &TextOptions::default()))?;
-    }
+    write_reports(&args.report, &planned, &places)?;
     if let Some(path) = &args.out {
         saved::write(path, &planned, args.not_after)?;
     }
@@ -44,6 +42,12 @@ pub(crate) async fn show(args: &Esplan, terminal: &Terminal) -> Result<Exit, Cli
     })
 }
 
+/// Writes the plan to files, each in its full form.
+pub(crate) fn write_reports(reports: &[ReportFile], planned: &Planned, places: &RolePlaces) -> Result<(), CliError> {
+    let text = |report: &ReportFile| rendered(report.format, planned, places, &TextOptions::default());
+    reports.iter().try_for_each(|report| format::write(&report.path, &text(report)))
+}
+
 /// The plan as text for a terminal.
 pub(crate) fn text(planned: &Planned, diff: DiffAmount, terminal: &Terminal) -> String {
     rendered(Format::Text, planned, &RolePlaces::new(), &text_options(diff, terminal))
@@ -54,6 +58,10 @@ fn rendered(format: Format, planned: &Planned, places: &RolePlaces, options: &Te
     let Planned { plan, report, platform, .. } = planned;
     let durations = &planned.inventory.durations;
     let text = render::plan(format, &ShownPlan { plan, report, platform, durations, places }, options);
+    // The last line of a refused plan names the cause.
+    if format == Format::Text && options.detail == Detail::Brief && !plan.applyable() {
+        return text;
+    }
     let time = match format {
         Format::Text => render::takes_text(plan, durations, options),
         Format::Markdown => {
@@ -75,5 +83,6 @@ fn digest_line(format: Format, plan: &Plan) -> String {
 }
 
 fn text_options(diff: DiffAmount, terminal: &Terminal) -> TextOptions {
-    TextOptions { diff: diff.into(), width: terminal.width(), colour: terminal.colour() }
+    let detail = if diff == DiffAmount::Full { Detail::Full } else { terminal.detail() };
+    TextOptions { detail, diff: diff.into(), width: terminal.width(), colour: terminal.colour() }
 }

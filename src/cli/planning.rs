@@ -1,6 +1,7 @@
 //! From the operator's files and the hosts to a checked plan.
 
 use super::description;
+use super::edits;
 use super::error::{CliError, picture};
 use super::exit::Exit;
 use super::flags::{CommonFlags, PlanFlags};
@@ -12,6 +13,7 @@ use super::terminal::Terminal;
 use super::world::{LiveConnections, open_cache};
 use crate::check::check;
 use crate::desired::Platform;
+use crate::diff::Change;
 use crate::host::Connections as _;
 use crate::inventory::{ClaimCheck, Inventory};
 use crate::model::{Conflict, HostName, InstanceId, ModuleName};
@@ -71,6 +73,12 @@ pub(crate) async fn make(
     refuse_broken(&plan, &platform, &inventory)?;
     if let Some(connections) = connections.as_ref().filter(|_| !plan.steps.is_empty()) {
         inventory.durations = past_durations::read(&platform, &inventory, connections).await;
+    }
+    if plan.changes.iter().any(|change| matches!(change, Change::Description { applied: Some(_), .. })) {
+        if let Some(connections) = &connections {
+            inventory.applied_files = edits::read_applied(&platform, &inventory, connections).await;
+        }
+        report.edits = edits::since_last_apply(&platform, &inventory);
     }
     Ok(Planned { platform, inventory, connections, plan, report })
 }

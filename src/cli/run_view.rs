@@ -9,11 +9,10 @@ use super::format::{self, PlainFormat};
 use super::signals::cancel_on_signals;
 use super::terminal::Terminal;
 use crate::apply::{ApplyOptions, ApplyOutcome, Cancel, Event, RunEnd};
-use crate::desired::Platform;
-use crate::inventory::{Durations, visible};
-use crate::plan::{Outcome, Plan, PlanReport, Refusal, Warning};
-use crate::progress::{self, Eta, ProgressStyle, RunReport};
-use crate::render::{self, Format, RolePlaces, ShownPlan, TextOptions};
+use crate::inventory::visible;
+use crate::plan::{Outcome, Plan, Refusal, Warning};
+use crate::progress::{self, BriefLines, Eta, ProgressStyle, RunReport};
+use crate::render::{Detail, Format};
 use std::io::Write;
 use std::time::Duration;
 use tokio::sync::mpsc;
@@ -58,14 +57,6 @@ impl RunView<'_> {
         }
     }
 
-    /// Writes the test report of the plan, if one is wanted. That of the run replaces it.
-    pub(super) fn write_plan_report(&self, report: &PlanReport, platform: &Platform) -> Result<(), CliError> {
-        let Some(path) = &self.flags.junit else { return Ok(()) };
-        let (durations, places) = (&Durations::default(), &RolePlaces::new());
-        let shown = ShownPlan { plan: self.plan, report, platform, durations, places };
-        format::write(path, &render::plan(Format::Junit, &shown, &TextOptions::default()))
-    }
-
     /// Starts the executor, shows its progress on standard error, and listens to signals.
     pub(super) async fn run(
         &self,
@@ -88,11 +79,11 @@ impl RunView<'_> {
         let report = tokio::time::timeout(REPORT_WITHIN, progress).await.ok().and_then(Result::ok);
         listener.abort();
         let report = report.and_then(|report| report.junit(self.plan.cluster.as_str()));
-        if let (Some(path), Some(report)) = (&self.flags.junit, report)
-            && let Err(error) = format::write(path, &report)
-        {
-            // The exit code tells how the run ended, also when its report can't be written.
-            self.terminal.complain(&error.render(self.terminal.colour_of_stderr()));
+        for file in self.flags.reports().iter().filter(|file| file.format == Format::Junit) {
+            if let Some(Err(error)) = report.as_ref().map(|report| format::write(&file.path, report)) {
+                // The exit code tells how the run ended, also when its report can't be written.
+                self.terminal.complain(&error.render(self.terminal.colour_of_stderr()));
+            }
         }
         outcome
     }
@@ -105,10 +96,11 @@ impl RunView<'_> {
             (false, false) => ProgressStyle::Plain,
         };
         let json = self.flags.format == PlainFormat::Json;
+        let brief = (self.terminal.detail() == Detail::Brief).then(|| BriefLines::new(self.plan));
         tokio::spawn(async move {
             let (mut stderr, mut stdout) = (std::io::stderr(), std::io::stdout());
             let json: Option<&mut (dyn Write + Send)> = if json { Some(&mut stdout) } else { None };
-            progress::run(events, style, &mut stderr, json, eta).await
+            progress::run(events, style, &mut stderr, json, eta, brief).await
         })
     }
 }

@@ -12,10 +12,14 @@ use crate::settings;
 use data_encoding::BASE64;
 use indexmap::IndexMap;
 use std::collections::BTreeSet;
+use std::fmt::Write as _;
 use std::path::Path;
 
 /// Largest secret, in bytes.
 const SECRET_LIMIT: u64 = 64 << 10;
+
+/// Most secrets without a value whose reason is shown.
+const LISTED: usize = 8;
 
 /// The declared secrets, by name.
 #[derive(Default)]
@@ -43,6 +47,7 @@ pub(super) async fn read(loaded: &Loaded, base: &Path, snapshot: Option<&Path>) 
     let supervisor = loaded.modules.values().find(|module| module.name.as_str() == cluster.supervisor.as_str());
     let verbatim_by_default = !supervisor.is_some_and(|module| module.decodes_secrets);
     let mut secrets = DeclaredSecrets::default();
+    let mut missing = Vec::new();
     let (keys, used) = (pki::key_secrets(loaded), used_secrets(cluster));
     for (name, spec) in cluster.secrets.iter().filter(|(name, _)| !is_only_for_signing(cluster, name)) {
         let verbatim = spec.verbatim.unwrap_or(verbatim_by_default);
@@ -62,11 +67,17 @@ pub(super) async fn read(loaded: &Loaded, base: &Path, snapshot: Option<&Path>) 
                     None => secret,
                 }
             }
-            (Some(Err(why)), None) => return Err(without_value(name, &why)),
+            (Some(Err(why)), None) => {
+                missing.push((name.as_str(), why));
+                continue;
+            }
             (_, Some(path)) if is_used => Secret::sealed(secrets.mark_in_snapshot(name, path)?),
             _ => continue,
         };
         secrets.values.insert(name.clone(), secret);
+    }
+    if !missing.is_empty() {
+        return Err(without_values(&missing));
     }
     let is_recorded = |name: &str| secrets.recorded.as_ref().is_some_and(|recorded| recorded.marks.contains_key(name));
     let of_commands = cluster.secrets.iter().filter(|(_, spec)| matches!(spec.source, SecretSource::Command(_)));
@@ -148,12 +159,28 @@ async fn previous_value(
     let Some(source) = source else { return Ok(None) };
     match value_of(source, base, decoding).await {
         Ok(previous) => Ok(Some(previous.text)),
-        Err(why) => Err(without_value(name, &format!("`previous`: {why}"))),
+        Err(why) => Err(without_values(&[(name, format!("`previous`: {why}"))])),
     }
 }
 
-fn without_value(name: &str, why: &str) -> CliError {
-    CliError::with_help(format!("secret \"{name}\" has no value: {why}"), "check its `secret` line in the file")
+/// One error for all secrets without a value, each with its reason.
+fn without_values(missing: &[(&str, String)]) -> CliError {
+    if let [(name, why)] = missing {
+        let help =
+            format!("give \"{name}\" its value back, or correct its `secret` line; then run the same command again");
+        return CliError::with_help(format!("secret \"{name}\" has no value: {why}"), help);
+    }
+    let mut message = format!("{} secrets have no value", missing.len());
+    for (name, why) in missing.iter().take(LISTED) {
+        _ = write!(message, "\n  secret \"{name}\" has no value: {why}");
+    }
+    if missing.len() > LISTED {
+        let others: Vec<&str> = missing.iter().skip(LISTED).map(|(name, _)| *name).collect();
+        _ = write!(message, "\n  and {}", others.join(", "));
+    }
+    let help =
+        "restore the missing secrets from your copy, or correct their `secret` lines; then run the same command again";
+    CliError::with_help(message, help)
 }
 
 /// A warning if the secret's file has two readings, and its declaration chooses none.

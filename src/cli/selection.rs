@@ -1,6 +1,7 @@
 //! What `--only`, `--without`, `--waive` and `--purge` name, checked against the platform.
 
 use super::error::CliError;
+use super::flags::Selection;
 use crate::desired::{Instance, Platform};
 use crate::model::{HostName, InstanceId, Name, RoleId};
 use crate::plan::{PlanOptions, Target};
@@ -17,6 +18,20 @@ pub(crate) fn selected(only: &[String], without: &[String], platform: &Platform)
         let host = host.ok_or_else(|| CliError::new(format!("--without: no host `{text}` in the file")))?;
         options.without.insert(host);
     }
+    Ok(options)
+}
+
+/// Plan options with the targets of a command in both spellings. They select at least one instance.
+pub(crate) fn of_targets(
+    selection: &Selection,
+    without: &[String],
+    platform: &Platform,
+) -> Result<PlanOptions, CliError> {
+    let mut options = selected(&selection.only, without, platform)?;
+    for text in &selection.targets {
+        options.only.push(target("", text, platform)?);
+    }
+    refuse_empty(&options, &selection.all_targets(), platform)?;
     Ok(options)
 }
 
@@ -46,7 +61,7 @@ pub(crate) fn refuse_empty(options: &PlanOptions, only: &[String], platform: &Pl
         return Ok(());
     }
     let message = format!("no instance matches {}", only.join(", "));
-    Err(CliError::with_help(message, "`esplan status` lists all instances"))
+    Err(CliError::with_help(message, "`esplan status -v` lists all instances"))
 }
 
 /// The data that `--purge ROLE@HOST` names.

@@ -1,5 +1,6 @@
 //! Standard output for data, and standard error for everything else.
 
+use crate::render::Detail;
 use std::io::{IsTerminal as _, Write as _};
 use tracing_subscriber::filter::LevelFilter;
 
@@ -9,6 +10,7 @@ pub(crate) struct Terminal {
     colour: bool,
     /// Standard error is a terminal: live progress can be drawn.
     live: bool,
+    detail: Detail,
 }
 
 impl Terminal {
@@ -28,7 +30,13 @@ impl Terminal {
             .with_ansi(colour && std::io::stderr().is_terminal())
             .without_time()
             .try_init();
-        Self { colour, live: std::io::stderr().is_terminal() }
+        let detail = if verbose > 0 { Detail::Full } else { Detail::Brief };
+        Self { colour, live: std::io::stderr().is_terminal(), detail }
+    }
+
+    /// How much outputs for people say.
+    pub(crate) const fn detail(&self) -> Detail {
+        self.detail
     }
 
     /// Prints data. A closed pipe is no error.

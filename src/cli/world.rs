@@ -2,12 +2,14 @@
 
 use super::error::CliError;
 use crate::artifact::{Cache, ensure_part};
-use crate::desired::Platform;
+use crate::desired::{Description, DesiredHost, Platform};
 use crate::host::{Connections, Host, MaskedHost, MaskedServices, Masker, Services};
 use crate::model::Bundle;
 use crate::model::{HostName, TransportKind};
 use crate::probe::{Prober, Tunnels};
-use crate::remote::{BundleSource, Courier, Local, Rate, RemoteHost, SettingsError, Ssh, SshHosts, Transport};
+use crate::remote::{
+    BundleSource, Courier, Local, Rate, RemoteHost, SettingsError, Ssh, SshHosts, Transport, read_description,
+};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
@@ -15,6 +17,7 @@ use std::sync::Arc;
 /// Connections over the declared transports.
 pub(crate) struct LiveConnections {
     hosts: BTreeMap<HostName, Arc<dyn Host>>,
+    transports: BTreeMap<HostName, Arc<dyn Transport>>,
     tunnels: Arc<Tunnels>,
     services: Arc<dyn Services>,
     rate: Option<Arc<Rate>>,
@@ -73,14 +76,19 @@ impl LiveConnections {
                 hosts.insert(name.clone(), Arc::new(machine.with_python(python).supplied_by(Arc::clone(&courier))));
             }
         }
-        let tunnels = Arc::new(Tunnels::new(transports));
+        let tunnels = Arc::new(Tunnels::new(transports.clone()));
         let services = services(platform, &tunnels);
         let masker = Masker::of(&platform.secrets);
         if !masker.is_empty() {
             let mask = |(name, host)| (name, Arc::new(MaskedHost::new(host, masker.clone())) as Arc<dyn Host>);
             hosts = hosts.into_iter().map(mask).collect();
         }
-        Ok(Self { hosts, tunnels, services, rate: ssh_hosts.map(|ssh_hosts| ssh_hosts.rate()), ssh })
+        Ok(Self { hosts, transports, tunnels, services, rate: ssh_hosts.map(|ssh_hosts| ssh_hosts.rate()), ssh })
+    }
+
+    /// The description that a host carries, if it is whole. Secrets are not masked in it.
+    pub(crate) async fn description(&self, host: &DesiredHost) -> Option<Description> {
+        read_description(&**self.transports.get(&host.name)?, &host.prefix).await.ok()
     }
 
     /// Probes the instances of this platform from now on, over the same connections.

@@ -1,7 +1,7 @@
 //! A job of a role on one of its hosts, rendered.
 
 use super::DesiredFile;
-use crate::model::{Digest, HostName, JobSchedule, Name, RoleId, RunAs, ServiceName};
+use crate::model::{Digest, Expr, HostName, JobSchedule, Name, RoleId, RunAs, ServiceName};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::fmt;
@@ -62,6 +62,9 @@ pub struct JobDeletion {
     pub says: String,
     /// The job's file that has the limit.
     pub file: String,
+    /// The condition of its module for such data to exist. No record on a host has it.
+    #[serde(skip)]
+    pub may_exist: Option<Expr>,
 }
 
 impl DesiredJob {

@@ -123,7 +123,13 @@ fn deletions(spec: &Job, renderer: &mut Renderer<'_>) -> Option<Vec<JobDeletion>
     let deletion = |rule: &JobLimit| {
         renderer.value(&rule.limit).filter(|limit| !limit.is_null())?;
         let (what, says) = (renderer.text(&rule.what)?, renderer.text(&rule.says)?);
-        Some(JobDeletion { what, limit: renderer.number(&rule.limit)?, says, file: rule.file.clone() })
+        Some(JobDeletion {
+            what,
+            limit: renderer.number(&rule.limit)?,
+            says,
+            file: rule.file.clone(),
+            may_exist: rule.may_exist.clone(),
+        })
     };
     (!spec.deletes.is_empty()).then(|| spec.deletes.iter().filter_map(deletion).collect())
 }

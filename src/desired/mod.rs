@@ -91,7 +91,7 @@ pub use tool::DesiredTool;
 
 use crate::expr::Context;
 use crate::model::{
-    Digest, FileConflicts, HostName, InstanceId, Module, Name, Processor, Rollout, RunAs, Secret, ServiceName,
+    Digest, FileConflicts, HostName, InstanceId, Module, Name, Processor, RoleId, Rollout, RunAs, Secret, ServiceName,
     SshOptions, SupervisorKind, TransportKind, Value, Version, ZoneName,
 };
 use indexmap::IndexMap;
@@ -125,6 +125,8 @@ pub struct Platform {
     pub observed_certificates: BTreeMap<InstanceId, ObservedCertificates>,
     /// Services by name. A service with only removed instances has an empty list.
     pub services: BTreeMap<ServiceName, DesiredService>,
+    /// Roles that come with others, and that the file does not name.
+    pub helper_roles: BTreeSet<RoleId>,
     /// The declared secrets by name.
     pub secrets: BTreeMap<String, Secret>,
     /// The jobs of `esapply run`, by role, name and host.

@@ -60,6 +60,7 @@ pub(super) fn render(
         external: neighbours.external,
         observed_certificates: BTreeMap::new(),
         services,
+        helper_roles: cluster.roles.iter().filter(|role| role.is_helper).map(|role| role.id.clone()).collect(),
         secrets: secrets.iter().map(|(name, secret)| (name.clone(), secret.clone())).collect(),
         jobs,
         clients,

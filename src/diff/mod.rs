@@ -1,6 +1,7 @@
 //! What differs between the declared and the observed platform, as a list of typed changes. It decides nothing.
 
 mod ca_rounds;
+mod edits;
 mod host;
 mod instance;
 mod kernel;
@@ -19,6 +20,7 @@ mod unread;
 mod upgrade_rounds;
 
 pub use ca_rounds::{CaPhase, earlier_trusts};
+pub use edits::{Edit, Edits, edits};
 pub use overridden::{Override, Protection, SourcePlace};
 pub(crate) use phased_change::{ran_with, recorded_phase};
 pub(crate) use settled::failed_setting_rules;

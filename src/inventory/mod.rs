@@ -25,6 +25,7 @@ mod readings;
 mod records;
 mod removed;
 mod request;
+mod root_causes;
 mod same_settings;
 mod services;
 mod snapshot;
@@ -62,6 +63,7 @@ pub use readings::{DiskUse, ValueReading};
 pub use records::{CurrentRun, Hold, HoldKind, SettingTrial, UndoRecord};
 pub use removed::FindModule;
 pub use request::{ACCOUNT_FUNCTIONS, BadPath, OBSERVE_FUNCTIONS, request};
+pub use root_causes::{CauseSubject, RootCause, root_causes};
 pub use same_settings::{Difference, difference, reads_the_same};
 pub use services::{GateAnswer, ServiceObservation};
 pub use snapshot::{BadSnapshot, Snapshot};
@@ -73,7 +75,7 @@ pub use verdict::{Doubt, Truth, Verdict};
 pub use zone_loss::{ZoneLoss, lasting_rules, zone_losses};
 
 use crate::desired::DescriptionRecord;
-use crate::model::{Digest, HostName, Module, ModuleName, Name, ServiceName, SupervisorKind, Version};
+use crate::model::{Digest, HostName, Module, ModuleName, Name, Outline, ServiceName, SupervisorKind, Version};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -90,6 +92,9 @@ pub struct Inventory {
     /// Durations of actions in earlier runs. They don't influence the plan.
     #[serde(default, skip_serializing_if = "Durations::is_empty")]
     pub durations: Durations,
+    /// The files of the last apply, as a host carries them. They don't influence the plan.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub applied_files: Option<Outline>,
     /// Whether it comes from a snapshot that was taken with other files, and so answers the questions of those.
     #[serde(skip)]
     pub is_of_other_files: bool,

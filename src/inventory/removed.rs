@@ -211,7 +211,7 @@ impl Platform {
             "cluster": { "name": self.cluster.as_str() },
             "host": {
                 "name": host.name.as_str(), "address": host.address, "number": number, "labels": labels,
-                "prefix": prefix, "zone": zone,
+                "prefix": prefix, "zone": zone, "logs": Some(of_host("logs")).filter(Json::is_array).unwrap_or(json!([])),
             },
             "instance": {
                 "name": id.to_string(), "role": role.as_str(), "label": label, "ordinal": about.ordinal,

@@ -27,9 +27,15 @@ pub fn lasting_rules(module: &Module) -> impl Iterator<Item = &SafetyRule> {
     module.safe_to_stop.iter().filter(|rule| !rule.passes)
 }
 
-/// The losses of all zones, by service and zone. No rule has been asked.
+/// The losses of all zones, by service and zone. No rule has been asked. Helpers and shippers are left out: they work for
+/// their own hosts or for the service beside them, so nothing that remains would miss them.
 pub fn zone_losses(platform: &Platform, inventory: &Inventory) -> Vec<ZoneLoss> {
-    platform.services.values().flat_map(|service| losses_of(service, platform, inventory)).collect()
+    let serves_others = |id: &InstanceId| {
+        let ships = platform.declared.get(id).is_some_and(|instance| instance.module.ships_own_host());
+        !ships && !platform.helper_roles.contains(&id.role)
+    };
+    let counted = platform.services.values().filter(|service| service.instances.iter().any(serves_others));
+    counted.flat_map(|service| losses_of(service, platform, inventory)).collect()
 }
 
 fn losses_of(service: &DesiredService, platform: &Platform, inventory: &Inventory) -> Vec<ZoneLoss> {

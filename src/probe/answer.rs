@@ -1,6 +1,7 @@
 //! The answer of a service, as data for expressions and as a few words for messages.
 
 use super::dial::DialError;
+use crate::expr::ExprError;
 use crate::expr::SharedValue;
 use crate::inventory::{Doubt, Truth, printable};
 use crate::model::Parse;
@@ -207,6 +208,11 @@ pub(super) enum AnswerLimit {
 impl ProbeError {
     pub(super) fn lost(cause: io::Error) -> Self {
         Self::Lost(Arc::new(cause))
+    }
+
+    /// A template or an expression has failed. Its text is left out: with its `let`s it can fill a screen.
+    pub(super) fn of_module(error: &ExprError) -> Self {
+        Self::Request(format!("an expression of its module fails: {error}"))
     }
 
     /// What it shows of the instance. Silence, or a failure on the way there, is no evidence against it.

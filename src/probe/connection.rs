@@ -122,7 +122,7 @@ impl<'a> ConnectionBuilder<'a> {
     fn applies(&self, expr: Option<&Expr>) -> Result<bool, ProbeError> {
         let Some(expr) = expr else { return Ok(true) };
         let held = self.context.eval_bool(&expr.0);
-        held.map_err(|error| ProbeError::Request(format!("`{}`: {error}", expr.0.value)))
+        held.map_err(|error| ProbeError::of_module(&error))
     }
 
     fn render(&self, template: &Template, what: &str) -> Result<String, ProbeError> {
@@ -277,7 +277,7 @@ impl LoginLine {
         let answer = Answer::default().read(&bytes, Parse::Auto, false);
         let context = self.context.with(&json!({ "text": &*answer.text }));
         let held = context.eval_bool(&self.until.0);
-        let held = held.map_err(|error| ProbeError::Request(format!("`{}`: {error}", self.until.0.value)))?;
+        let held = held.map_err(|error| ProbeError::of_module(&error))?;
         Ok((!held).then(|| if answer.text.trim().is_empty() { "nothing".to_owned() } else { answer.text.to_string() }))
     }
 }

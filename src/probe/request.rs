@@ -44,7 +44,7 @@ impl ProbeRequest {
     ) -> Result<Self, ProbeError> {
         let render_in = |context: &Context, template: &Template| {
             let text = context.render(&template.0);
-            text.map_err(|error| ProbeError::Request(format!("`{}`: {error}", template.0.value)))
+            text.map_err(|error| ProbeError::of_module(&error))
         };
         let render = |template: &Template| render_in(context, template);
         Ok(match &probe.kind {
@@ -209,7 +209,7 @@ fn declared<T: DeserializeOwned>(
 ) -> Result<Option<T>, ProbeError> {
     let Some(template) = template else { return Ok(None) };
     let read = serde_json::from_str(&render(template)?);
-    read.map_err(|error| ProbeError::Request(format!("`{}`: {error}", template.0.value)))
+    read.map_err(|error| ProbeError::Request(format!("its module declares it in a wrong form: {error}")))
 }
 
 /// The consumer groups that a probe reads.

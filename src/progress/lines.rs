@@ -6,6 +6,7 @@ use crate::apply::{
 use crate::inventory::printable;
 use crate::plan::ActionKind;
 use crate::render::{count, heartbeat_count};
+use std::fmt::Display;
 use std::time::Duration;
 
 /// Longest answer of a gate, in characters.
@@ -17,10 +18,14 @@ const TEXT: usize = 600;
 /// After this time without progress an estimate says nothing.
 const STANDS_STILL: Duration = Duration::from_secs(30);
 
+/// A line with the time and its subject in front.
+pub(super) fn about(at: Duration, subject: &dyn Display, text: &str) -> String {
+    format!("{:>8}  {:<28} {text}", short(at), subject.to_string())
+}
+
 /// An event as lines; empty for events that only live lines show.
 pub(super) fn lines(event: &Event) -> Vec<String> {
-    let about =
-        |subject: &dyn std::fmt::Display, text: String| vec![format!("{:>8}  {subject:<28} {text}", short(event.at))];
+    let about = |subject: &dyn Display, text: String| vec![about(event.at, subject, &text)];
     match &event.what {
         EventKind::Began { steps, hosts, run } => {
             let hosts = crate::render::hosts(hosts);

@@ -1,5 +1,6 @@
 //! Chooses the events that become plain lines.
 
+use super::brief::BriefLines;
 use super::lines;
 use crate::apply::{Event, EventKind, EventSubject};
 use std::collections::BTreeMap;
@@ -16,12 +17,14 @@ const NEW_ANSWER: Duration = Duration::from_secs(2);
 #[derive(Debug)]
 pub(super) struct PlainLines {
     quiet: bool,
+    /// The short form; without it each action has a line.
+    brief: Option<BriefLines>,
     shown: BTreeMap<(EventSubject, String), (Duration, String)>,
 }
 
 impl PlainLines {
-    pub(super) const fn new(quiet: bool) -> Self {
-        Self { quiet, shown: BTreeMap::new() }
+    pub(super) const fn new(quiet: bool, brief: Option<BriefLines>) -> Self {
+        Self { quiet, brief, shown: BTreeMap::new() }
     }
 
     /// The lines of an event; most events have none.
@@ -35,10 +38,18 @@ impl PlainLines {
                 | EventKind::Interrupting { .. }
                 | EventKind::Ended { .. }
         );
-        if (self.quiet && !problem) || !self.is_news(event) {
+        if self.quiet && !problem {
             return Vec::new();
         }
-        lines::lines(event)
+        if let Some(brief) = &mut self.brief {
+            return brief.lines(event);
+        }
+        if self.is_news(event) { lines::lines(event) } else { Vec::new() }
+    }
+
+    /// A line about long work that sends no events.
+    pub(super) fn tick(&mut self, at: Duration) -> Vec<String> {
+        Vec::from_iter(self.brief.as_mut().and_then(|brief| brief.tick(at)))
     }
 
     fn is_news(&mut self, event: &Event) -> bool {
@@ -83,7 +94,7 @@ mod tests {
 
     #[test]
     fn unchanged_waits_are_printed_rarely_and_new_answers_soon() {
-        let mut plain = PlainLines::new(false);
+        let mut plain = PlainLines::new(false, None);
         let told: Vec<u64> = (0..25).filter(|at| !plain.lines(&waiting(*at, "refused")).is_empty()).collect();
         assert_eq!(told, [0, 10, 20]);
         assert!(plain.lines(&waiting(21, "503")).is_empty(), "not more often than every two seconds");
@@ -94,6 +105,6 @@ mod tests {
 
     #[test]
     fn quiet_output_has_no_lines_about_waits() {
-        assert!(PlainLines::new(true).lines(&waiting(0, "refused")).is_empty());
+        assert!(PlainLines::new(true, None).lines(&waiting(0, "refused")).is_empty());
     }
 }

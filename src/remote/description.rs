@@ -89,7 +89,10 @@ pub async fn find_prefix(transport: &impl Transport) -> Result<String, NoDescrip
 ///
 /// # Errors
 /// When there is none, or it is not whole.
-pub async fn read_description(transport: &impl Transport, prefix: &str) -> Result<Description, NoDescription> {
+pub async fn read_description(
+    transport: &(impl Transport + ?Sized),
+    prefix: &str,
+) -> Result<Description, NoDescription> {
     let folder = format!("{prefix}/description/current");
     let folder = sh_quote(&folder);
     let sh = format!("[ -r {folder}/{RECORD} ] || exit 0\ncd {folder}/. && tar -cf - {RECORD} {FILES}\n");
@@ -126,7 +129,7 @@ pub async fn read_description(transport: &impl Transport, prefix: &str) -> Resul
     if description.is_whole() { Ok(description) } else { Err(unusable(&"files are missing or were changed")) }
 }
 
-async fn run(transport: &impl Transport, sh: &str) -> Result<Vec<u8>, NoDescription> {
+async fn run(transport: &(impl Transport + ?Sized), sh: &str) -> Result<Vec<u8>, NoDescription> {
     let limits = ScriptLimits { time: WITHIN, stdout: LARGEST };
     let output = transport.exec(&Script::new(sh).repeatable(), limits).await;
     let output = output.map_err(|error| NoDescription::Unreachable(error.to_string()))?;

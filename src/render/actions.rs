@@ -53,3 +53,22 @@ pub(super) fn gates(roll: &Roll) -> Vec<String> {
     };
     roll.actions.iter().filter_map(word).collect()
 }
+
+/// What a roll does to its instance, as an order and as a report: `restart`, `restarted`.
+pub fn verb(roll: &Roll) -> (&'static str, &'static str) {
+    let reloads = roll.has(|action| matches!(action, Action::Reload | Action::ReloadTls { .. }));
+    match (roll.stops(), roll.starts()) {
+        _ if roll.removes() => ("remove", "removed"),
+        _ if roll.has(|action| matches!(action, Action::IfLeads)) => ("check the leader among", "checked"),
+        (true, true) => ("restart", "restarted"),
+        (true, false) => ("stop", "stopped"),
+        (false, true) => ("start", "started"),
+        _ if reloads => ("reload", "reloaded"),
+        _ if roll.has(|action| matches!(action, Action::Switch { .. } | Action::InstallTls { .. })) => {
+            ("update the files of", "updated")
+        }
+        _ if roll.has(|action| matches!(action, Action::Release)) => ("release", "released"),
+        _ if roll.has(|action| matches!(action, Action::Hold { .. })) => ("hold", "held"),
+        _ => ("wait for", "done"),
+    }
+}

@@ -70,6 +70,13 @@ pub struct CertificateStatus {
     pub is_renewed: bool,
 }
 
+impl CertificateStatus {
+    /// Its end, as the first one of a platform.
+    pub(super) fn first_end(&self) -> String {
+        format!("the first valid one expires on {}, in {}", utc_date(self.expires_at), time_left(self.seconds_left))
+    }
+}
+
 /// How near the end of a certificate is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "kebab-case")]

@@ -135,13 +135,18 @@ fn with_lines_equal_but_for_host<L: GroupableLine>(groups: Vec<InstanceGroup<'_,
 
 /// A line with `*` for a host's name, unless it is a part of a longer word.
 pub(super) fn without(line: &str, host: &str) -> String {
+    with_word_replaced(line, host, "*")
+}
+
+/// The same with another text in place of `*`.
+pub(super) fn with_word_replaced(line: &str, host: &str, replacement: &str) -> String {
     let part_of_word = |c: Option<char>| c.is_some_and(|c| c.is_ascii_alphanumeric() || c == '_' || c == '-');
     let (mut result, mut rest) = (String::with_capacity(line.len()), line);
     while let Some(start) = rest.find(host) {
         let (before, after) = (&rest[..start], &rest[start + host.len()..]);
         let is_word = !part_of_word(before.chars().next_back()) && !part_of_word(after.chars().next());
         result.push_str(before);
-        result.push_str(if is_word { "*" } else { host });
+        result.push_str(if is_word { replacement } else { host });
         rest = after;
     }
     result.push_str(rest);

@@ -1,10 +1,9 @@
 //! One difference in words: a sign, a sentence, and the diffs of its files. All formats show it.
 
-use super::{certificates, words};
+use super::{certificates, values, words};
 use crate::diff::{Change, FileDiff, Origin, Override, SupervisorChange, version_change};
 use crate::inventory::{Hold, HoldKind, printable};
 use crate::model::{Digest, InstanceId, OnChange, SupervisorKind};
-use serde_json::Value;
 use std::collections::BTreeMap;
 
 /// Longest text of a host or service, in characters.
@@ -127,7 +126,7 @@ pub(super) fn change_line<'a>(change: &Change, diffs: &Diffs<'a>) -> ChangeLine<
             line('~', &format!("its data ({}) is copied from {from} to {to} while it is stopped", words::bytes(*bytes)))
         }
         Change::MoveUnfinished { .. } => {
-            line('!', "a lost run did not finish copying its data to another folder; it is copied again")
+            line('!', "an earlier run did not finish copying its data to another folder; it is copied again")
         }
         Change::OlderCopy { instance, folder } => {
             line('=', &format!("an earlier copy of its data is in {folder}; `esapply --purge {instance}` deletes it"))
@@ -165,7 +164,7 @@ pub(super) fn change_line<'a>(change: &Change, diffs: &Diffs<'a>) -> ChangeLine<
         Change::Unasked { says, .. } => {
             line('!', &format!("state unknown, can't be probed: {}", printable(says, LONGEST)))
         }
-        Change::Unproven { .. } => line('!', "changed by a lost run that never saw it healthy"),
+        Change::Unproven { .. } => line('!', "changed by an earlier run that never saw it healthy"),
         Change::ReloadOwed { .. } => line('!', "reload pending: it has not read its changed files"),
         Change::Certificate { ca, flaw, .. } => {
             let (sign, text) = certificates::flaw_line(ca, flaw);
@@ -188,7 +187,7 @@ pub(super) fn change_line<'a>(change: &Change, diffs: &Diffs<'a>) -> ChangeLine<
         }
         Change::NotHealthy { says, .. } => line('!', &format!("not healthy: {}", printable(says, LONGEST))),
         Change::UndoLeft { service, setting, value, on_trial, .. } => {
-            let value = printable(&value.to_string(), LONGEST);
+            let value = values::in_words(value).unwrap_or_else(|| "its default".to_owned());
             let says = if *on_trial {
                 format!(
                     "an earlier run has not ended its trial of {setting} of {service}; the value before was {value}"
@@ -199,8 +198,11 @@ pub(super) fn change_line<'a>(change: &Change, diffs: &Diffs<'a>) -> ChangeLine<
             line('!', &says)
         }
         Change::Setting { setting, observed, repair, .. } => {
-            let repair = printable(&repair.to_string(), LONGEST);
-            line('~', &format!("{setting}: {} -> {repair}", printable(&setting_value(observed), LONGEST)))
+            let repair = values::in_words(repair).unwrap_or_else(|| "its default".to_owned());
+            match values::in_words(observed) {
+                Some(observed) => line('~', &format!("{setting}: {observed} -> {repair}")),
+                None => line('~', &format!("{setting}: is set to {repair}")),
+            }
         }
         Change::Overridden(found) => line(if found.accepted.is_some() { '=' } else { '~' }, &override_line(found)),
         Change::Debris { paths, .. } => line('-', &format!("left behind by an interrupted run: {}", list(paths))),
@@ -283,15 +285,6 @@ pub(super) fn override_line(found: &Override) -> String {
         .as_ref()
         .map(|acceptance| format!("; accepted until {}: {}", acceptance.until, printable(&acceptance.reason, LONGEST)));
     found.sentence() + &accepted.unwrap_or_default()
-}
-
-/// The value of a setting. A list of sentences is one text.
-fn setting_value(value: &Value) -> String {
-    let sentences: Option<Vec<&str>> = value.as_array().and_then(|all| all.iter().map(Value::as_str).collect());
-    match sentences {
-        Some(sentences) if !sentences.is_empty() => sentences.join("; "),
-        _ => value.to_string(),
-    }
 }
 
 /// The diffs of some files, where they are known.

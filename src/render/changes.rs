@@ -42,14 +42,7 @@ pub(super) fn section(plan: &Plan, writer: &TextWriter) -> String {
 
 /// A difference with its diffs.
 fn lines(change: &ChangeLine<'_>, writer: &TextWriter) -> Vec<String> {
-    let tone = match change.sign {
-        '+' => Tone::Added,
-        '-' => Tone::Removed,
-        '~' => Tone::Changed,
-        '!' => Tone::Bad,
-        _ => Tone::Quiet,
-    };
-    let sign = writer.paint(tone, &change.sign.to_string());
+    let sign = writer.paint(Tone::of_sign(change.sign), &change.sign.to_string());
     let text = wrapped(&printable(&change.text, usize::MAX), 4, 6, writer.width);
     let mut lines = vec![format!("  {sign} {text}")];
     lines.extend(change.diffs.iter().flat_map(|diff| diff_lines(*diff, writer)));

@@ -29,6 +29,16 @@ impl DiskStatus {
     /// What the log folder holds.
     pub const LOGS: &'static str = "logs";
 
+    /// Whether its disk is known not to be nearly full.
+    pub(super) fn has_room(&self) -> bool {
+        self.disk.as_ref().is_some_and(|disk| disk.percent < NEARLY_FULL)
+    }
+
+    /// `disk of /data: 91% of 2 TiB`.
+    pub(super) fn with_folder(&self, style: Style) -> String {
+        format!("disk of {}: {}", self.folder, self.in_words(style))
+    }
+
     fn in_words(&self, style: Style) -> String {
         let Some(DiskUse { size, percent, .. }) = &self.disk else {
             return style.paint(Tone::Changed, &format!("unknown: {}", self.error.as_deref().unwrap_or_default()));

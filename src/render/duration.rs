@@ -1,7 +1,7 @@
 //! How long a plan will take, estimated from earlier runs. It is shown below the plan and is not part of it.
 
 use super::style::{Style, Tone, wrapped};
-use super::text_writer::TextOptions;
+use super::text_writer::{Detail, TextOptions};
 use super::words::{self, count};
 use crate::history::{Forecast, StepProgress, TimeLeft, instances};
 use crate::inventory::Durations;
@@ -43,14 +43,14 @@ pub(super) fn rounded(time: Duration) -> Duration {
     Duration::from_secs(if seconds < 300 { seconds } else { (seconds / 10).saturating_mul(10) })
 }
 
-/// The estimate, and how long one instance of each role takes.
+/// The estimate, and in the full form how long one instance of each role takes.
 pub fn takes_text(plan: &Plan, durations: &Durations, options: &TextOptions) -> String {
     let Some(sentence) = takes(plan, durations) else { return String::new() };
     let style = Style { colour: options.colour };
     let label = style.paint(Tone::Strong, "Time:");
     let mut text = format!("{label} {}\n", wrapped(&sentence, 6, 4, options.width.max(40)));
     let roles = instances(plan, durations);
-    if roles.values().all(Option::is_none) {
+    if options.detail == Detail::Brief || roles.values().all(Option::is_none) {
         return text;
     }
     let width = roles.keys().map(|role| role.as_str().chars().count()).max().unwrap_or(0);

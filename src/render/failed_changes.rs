@@ -4,7 +4,7 @@ use super::style::{Style, Tone};
 use crate::desired::Platform;
 use crate::diff::rounds;
 use crate::inventory::{Hold, Inventory};
-use crate::model::InstanceId;
+use crate::model::{InstanceId, RoleId};
 use serde::Serialize;
 
 /// A role that does not run what is declared.
@@ -31,6 +31,10 @@ impl FailedChange {
             }
         }
         found
+    }
+
+    pub(super) const fn role(&self) -> &RoleId {
+        &self.instance.role
     }
 
     /// The end of the status: the failed changes, and a line with the verdict on the platform.

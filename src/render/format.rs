@@ -1,6 +1,6 @@
 //! The formats of a plan: for `--format`, for the extension of a report, and for the golden files of the scenarios.
 
-use super::{ShownPlan, TextOptions, github, html, junit, markdown, text};
+use super::{Detail, ShownPlan, TextOptions, brief, github, html, junit, markdown, text};
 
 /// A format of a plan.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -68,6 +68,7 @@ impl Format {
 /// The plan in a format. The same plan gives the same bytes. The options are for text only.
 pub fn plan(format: Format, shown: &ShownPlan<'_>, options: &TextOptions) -> String {
     match format {
+        Format::Text if options.detail == Detail::Brief => brief::text(shown, options),
         Format::Text => text(shown.plan, shown.report, options),
         Format::Json => shown.plan.to_json_with(None, &shown.report.open_ports),
         Format::Markdown => markdown::markdown(shown),

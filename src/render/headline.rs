@@ -22,6 +22,8 @@ pub(super) fn headline(plan: &Plan) -> String {
         _ = write!(line, "not as declared, {} held", count(failed, "failed change"));
     } else if nothing_to_do && plan.may_lack_steps() {
         line.push_str("no known change, but not all settings could be read");
+    } else if nothing_to_do && unobserved > 0 {
+        _ = write!(line, "no known change on {}", count(hosts, "host"));
     } else if nothing_to_do {
         let held = plan.changes.iter().filter(|change| matches!(change, Change::Held { .. })).count();
         let (hosts, instances) = (count(hosts, "host"), count(instances.saturating_sub(held), "instance"));

@@ -1,12 +1,14 @@
 //! Heartbeats in `esplan status`, and in the report of a run.
 
+use super::change_groups::without;
 use super::style::{Style, Tone};
 use super::{fold, words};
 use crate::desired::HeartbeatFlow;
 use crate::history::HeartbeatCount;
 use crate::inventory::{HeartbeatState, HostHeartbeats, printable};
+use crate::model::HostName;
 use serde::Serialize;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::time::Duration;
 
@@ -52,6 +54,31 @@ impl HeartbeatStatus {
             || self.hosts.iter().any(|one| one.state == HeartbeatState::Partial);
         let forwarders = flow.forwarders.iter().copied().filter(|_| is_of_all).map(|service| service.name.as_str());
         carriers.map(|carrier| carrier.service.as_str()).chain(forwarders).collect()
+    }
+
+    /// The verdict with the longest delay, and a line for hosts that miss heartbeats or have the same note. `is_explained`
+    /// says whether a root cause tells the note of a host.
+    pub(super) fn brief(&self, style: Style, is_explained: impl Fn(&HostName, &str) -> bool) -> String {
+        let verdict = style.paint(if self.healthy { Tone::Added } else { Tone::Bad }, &self.verdict);
+        let delay = self.hosts.iter().filter_map(|one| one.delay).max();
+        let delay = delay.map(|delay| format!(", delay up to {}", delay_words(delay))).unwrap_or_default();
+        let mut text = format!("{}: {verdict}{delay}\n", style.paint(Tone::Strong, "heartbeats"));
+        let missing = self.hosts.iter().filter(|one| one.missing > 0);
+        if missing.clone().next().is_some() {
+            let hosts = fold::hosts(missing.clone().map(|one| &one.host));
+            let sum = missing.fold(0_u64, |sum, one| sum.saturating_add(one.missing));
+            _ = writeln!(text, "  {hosts}: {sum} missing in the last hour");
+        }
+        let unknown =
+            self.hosts.iter().filter(|one| one.state == HeartbeatState::Unknown && !is_explained(&one.host, &one.note));
+        let mut notes: BTreeMap<String, Vec<&HostName>> = BTreeMap::new();
+        for one in unknown {
+            notes.entry(without(&printable(&one.note, NOTE), one.host.as_str())).or_default().push(&one.host);
+        }
+        for (note, hosts) in notes {
+            _ = writeln!(text, "  {}: {note}", fold::hosts(hosts));
+        }
+        text
     }
 
     /// The verdict, a line for each host, and an empty line.

@@ -5,8 +5,7 @@ use super::changes::{self, ChangeBlock};
 use super::headline::headline;
 use super::shown_plan::ShownPlan;
 use super::step_groups::instances_without_return;
-use super::style::Style;
-use super::text_writer::{DiffStyle, TextWriter};
+use super::text_writer::{TextOptions, TextWriter};
 use super::words::count;
 use super::{deletions, notes, steps};
 use crate::inventory::{printable, visible};
@@ -34,8 +33,12 @@ const WIDTH: usize = 100;
 /// The plan, ready to be posted; never longer than 60,000 bytes.
 pub(super) fn markdown(shown: &ShownPlan<'_>) -> String {
     let ShownPlan { plan, report, .. } = *shown;
-    let writer = TextWriter { style: Style { colour: false }, width: WIDTH, diff: DiffStyle::Full };
+    let writer = TextWriter::new(&TextOptions { width: WIDTH, ..TextOptions::default() });
     let mut text = format!("### {}\n\n{}\n", escaped(&headline(plan)), verdict(plan));
+    let edits = super::edits::section(plan, report, &writer);
+    if !edits.is_empty() {
+        _ = write!(text, "\n{}", fenced("text", &edits, BLOCK));
+    }
     let notes = notes::section(plan, report, &writer);
     if !notes.is_empty() {
         _ = write!(text, "\n{}", fenced("text", &notes, PART));

@@ -3,7 +3,10 @@
 //! All text is readable without colour. Text of hosts and services is made safe to print.
 
 mod actions;
+mod alike;
+mod brief;
 pub mod cases;
+mod causes;
 mod certificates;
 mod change_groups;
 mod change_line;
@@ -13,6 +16,7 @@ mod deletions;
 mod destroy_steps;
 mod disks;
 mod duration;
+mod edits;
 mod explain;
 mod failed_changes;
 mod faults;
@@ -49,12 +53,15 @@ mod style;
 mod tests;
 mod text;
 mod text_writer;
+mod values;
 mod waves;
 mod words;
 mod zones;
 
 use crate::model::fold;
 
+pub use actions::verb;
+pub use brief::way_out;
 pub use certificates::{CertificateState, CertificateStatus};
 pub use compare::{Changed, Comparison, FileDifference, HostDifference, ValueChange, compare};
 pub use disks::DiskStatus;
@@ -76,7 +83,8 @@ pub use network::network_faults;
 pub use open_ports::open_ports;
 pub use shown_plan::{RolePlaces, ShownPlan};
 pub use status::{InstanceStatus, ServiceStatus, Status, status};
+pub use style::wrapped;
 pub use text::text;
-pub use text_writer::{DiffStyle, TextOptions};
+pub use text_writer::{Detail, DiffStyle, TextOptions};
 pub use words::{bytes, count, duration};
 pub use zones::{ZoneFinding, ZoneStatus};

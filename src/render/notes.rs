@@ -7,7 +7,6 @@ use super::text_writer::TextWriter;
 use crate::inventory::printable;
 use crate::model::InstanceId;
 use crate::plan::{Note, Plan, PlanReport, Refusal, WhyStays};
-use std::fmt::Write as _;
 
 /// Longest text of a host or service, in characters.
 const LONGEST: usize = 200;
@@ -55,22 +54,25 @@ pub(super) fn sentences(report: &PlanReport) -> Vec<String> {
     open_ports(&report.open_ports).into_iter().chain(of_plan).collect()
 }
 
-fn labelled(label: &str, tone: Tone, message: &str, writer: &TextWriter) -> String {
+pub(super) fn labelled(label: &str, tone: Tone, message: &str, writer: &TextWriter) -> String {
     format!("{} {}\n", writer.paint(tone, label), wrapped(message, label.len() + 1, 4, writer.width))
 }
 
-fn refused(refusal: &Refusal, writer: &TextWriter) -> String {
+pub(super) fn refused(refusal: &Refusal, writer: &TextWriter) -> String {
     let message = message(&refusal.message_with_place());
     if let Some(why) = &refusal.waived {
         let message = format!("{message} ({}); reason: {}", refusal.name, printable(why, LONGEST));
         return labelled("waived:", Tone::Changed, &message, writer);
     }
-    let mut text = labelled("refused:", Tone::Bad, &format!("{message} ({})", refusal.name), writer);
-    let (way_out, name) = (printable(&refusal.help, LONGEST * 2), &refusal.name);
-    let waiver = refusal.can_be_waived().then(|| format!("; or waive it with --waive {name}=\"reason\""));
-    let help = format!("help: {way_out}{}", waiver.unwrap_or_default());
-    _ = writeln!(text, "    {}", wrapped(&help, 4, 10, writer.width));
-    text
+    labelled("refused:", Tone::Bad, &format!("{message} ({})", refusal.name), writer) + &help_line(refusal, writer)
+}
+
+/// The way out of a refusal, with its waiver.
+pub(super) fn help_line(refusal: &Refusal, writer: &TextWriter) -> String {
+    let (way_out, option) = (printable(&refusal.help, LONGEST * 2), format!("--waive {}=", refusal.name));
+    let lacks_waiver = refusal.can_be_waived() && !way_out.contains(&option);
+    let waiver = if lacks_waiver { format!("; or waive it with {option}\"reason\"") } else { String::new() };
+    format!("    {}\n", wrapped(&format!("help: {way_out}{waiver}"), 4, 10, writer.width))
 }
 
 /// What the destruction of a platform leaves.

@@ -2,7 +2,7 @@
 
 use super::step_group::{GroupKind, Pace, StepGroup, wave_name};
 use super::waves::ShownWaves;
-use super::{fold, words};
+use super::{fold, values, words};
 use crate::inventory::printable;
 use crate::model::{HostName, InstanceId, Name, ServiceName};
 use crate::plan::{GateKind, PickRule, Plan, Reason, Roll, Step, StepKind, Wave};
@@ -58,7 +58,7 @@ pub(super) fn group(step: &Step) -> Option<StepGroup<'_>> {
         | StepKind::Destroy { .. }
         | StepKind::Collect { .. } => return None,
     };
-    Some(StepGroup { phase: step.phase.as_ref(), deletes: step.deletes.iter().collect(), ..group })
+    Some(StepGroup { step: Some(step), phase: step.phase.as_ref(), deletes: step.deletes.iter().collect(), ..group })
 }
 
 /// One entry for all steps that stop unused supervisors.
@@ -105,7 +105,7 @@ fn set_setting<'a>(
         let note = "without a restart: the declared values take effect".to_owned();
         return StepGroup::without_instances(GroupKind::Setting, head, Some(service), note);
     }
-    let head = format!("set {setting} of {owner} to {}", printable(&value.to_string(), 200));
+    let head = format!("set {setting} of {owner} to {}", values::in_words(value).as_deref().unwrap_or("its default"));
     let note = match step.reason.first() {
         Some(Reason::UntilLeft) => "kept at this value until the removed instances are gone",
         Some(Reason::UntilRolled) => "it has this value now, and keeps it until all instances have restarted",

@@ -11,6 +11,8 @@ use crate::plan::{Deletion, GateKind, Roll, Step, Wave};
 #[derive(Debug)]
 pub(super) struct StepGroup<'a> {
     pub(super) kind: GroupKind,
+    /// The first of its steps; `None` for an entry about all hosts.
+    pub(super) step: Option<&'a Step>,
     /// The headline: `rest coord@node[2-3], one after the other`.
     pub(super) head: String,
     /// The actions on each instance, in order: `stop (30s)`.
@@ -84,6 +86,7 @@ impl<'a> StepGroup<'a> {
     ) -> Self {
         Self {
             kind,
+            step: None,
             head,
             actions: Vec::new(),
             gates: Vec::new(),
@@ -106,6 +109,7 @@ impl<'a> StepGroup<'a> {
         let first = rolls.first();
         Self {
             kind: GroupKind::Roll(step.wave),
+            step: Some(step),
             head: String::new(),
             actions: first.map(actions).unwrap_or_default(),
             gates: first.map(gates).unwrap_or_default(),
@@ -125,9 +129,15 @@ impl<'a> StepGroup<'a> {
 
     /// Why it is a point of no return, a sentence for each reason.
     pub(super) fn points_of_no_return(&self) -> Vec<String> {
-        let of_version = if self.phase.is_some() { NO_RETURN_PHASE } else { NO_RETURN };
-        let of_version = self.no_return.then(|| of_version.to_owned());
-        of_version.into_iter().chain(deletions::sentences(self.deletes.iter().copied())).collect()
+        Self::points_of_no_return_in(std::slice::from_ref(self))
+    }
+
+    /// The same for several entries of one phase together.
+    pub(super) fn points_of_no_return_in(groups: &[Self]) -> Vec<String> {
+        let meaning = |group: &Self| if group.phase.is_some() { NO_RETURN_PHASE } else { NO_RETURN };
+        let of_version = groups.iter().find(|group| group.no_return).map(|group| meaning(group).to_owned());
+        let deleted = groups.iter().flat_map(|group| group.deletes.iter().copied());
+        of_version.into_iter().chain(deletions::sentences(deleted)).collect()
     }
 }
 

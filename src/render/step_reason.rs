@@ -1,6 +1,6 @@
 //! Why a plan has a step, as a sentence.
 
-use super::words;
+use super::{values, words};
 use crate::plan::{FileSetting, Reason, Step};
 use crate::settings::SettingChange;
 use indexmap::IndexMap;
@@ -8,16 +8,22 @@ use std::collections::BTreeSet;
 
 /// `because it is new and coord.cfg changes`; `None` when the step only follows from the one before it.
 pub(super) fn reason(step: &Step) -> Option<String> {
-    let settings = ChangedSettings::of(step);
-    let mut reasons: Vec<String> = Vec::new();
-    for reason in &step.reason {
+    let clauses = clauses(&step.reason);
+    (!clauses.is_empty()).then(|| format!("because {}", words::and(&clauses)))
+}
+
+/// Each reason once, in words.
+pub(super) fn clauses(reasons: &[Reason]) -> Vec<String> {
+    let settings = ChangedSettings::of(reasons);
+    let mut clauses: Vec<String> = Vec::new();
+    for reason in reasons {
         let sentence = match reason {
             Reason::Settings(_) => settings.sentence(),
             _ => sentence(reason, &settings),
         };
-        reasons.extend(sentence.filter(|sentence| !reasons.contains(sentence)));
+        clauses.extend(sentence.filter(|sentence| !clauses.contains(sentence)));
     }
-    (!reasons.is_empty()).then(|| format!("because {}", words::and(&reasons)))
+    clauses
 }
 
 /// Most settings that a reason names.
@@ -30,9 +36,9 @@ type ChangedValue<'a> = (Option<&'a str>, Option<&'a str>);
 struct ChangedSettings<'a>(IndexMap<(&'a str, &'a str), BTreeSet<ChangedValue<'a>>>);
 
 impl<'a> ChangedSettings<'a> {
-    fn of(step: &'a Step) -> Self {
+    fn of(reasons: &'a [Reason]) -> Self {
         let mut settings: IndexMap<_, BTreeSet<_>> = IndexMap::new();
-        for reason in &step.reason {
+        for reason in reasons {
             let Reason::Settings(changed) = reason else { continue };
             for FileSetting { file, setting: SettingChange { name, from, to } } in changed {
                 // Lines without names are told apart by their texts.
@@ -58,15 +64,18 @@ impl<'a> ChangedSettings<'a> {
     }
 }
 
-fn changed_setting(file: &str, name: &str, values: &BTreeSet<ChangedValue<'_>>) -> String {
-    match values.first() {
-        Some((from, to)) if values.len() == 1 => match (from, to) {
-            (Some(line), None) if *line == name => format!("`{line}` is removed from {file}"),
-            (None, Some(line)) if *line == name => format!("`{line}` is added to {file}"),
-            (Some(from), Some(to)) => format!("`{name}` in {file} changes from {from} to {to}"),
-            (Some(from), None) => format!("`{name}` ({from}) is removed from {file}"),
-            (None, to) => format!("`{name}` in {file} is set to {}", to.unwrap_or_default()),
-        },
+/// A list or a map is no value for a sentence: the diff shows it.
+fn changed_setting(file: &str, name: &str, changed: &BTreeSet<ChangedValue<'_>>) -> String {
+    match changed.first() {
+        Some((from, to)) if changed.len() == 1 && !from.iter().chain(to).any(|value| values::is_json(value)) => {
+            match (from, to) {
+                (Some(line), None) if *line == name => format!("`{line}` is removed from {file}"),
+                (None, Some(line)) if *line == name => format!("`{line}` is added to {file}"),
+                (Some(from), Some(to)) => format!("`{name}` in {file} changes from {from} to {to}"),
+                (Some(from), None) => format!("`{name}` ({from}) is removed from {file}"),
+                (None, to) => format!("`{name}` in {file} is set to {}", to.unwrap_or_default()),
+            }
+        }
         _ => format!("`{name}` in {file} changes"),
     }
 }
@@ -90,7 +99,7 @@ fn sentence(reason: &Reason, settings: &ChangedSettings<'_>) -> Option<String> {
             format!("{} {verb} edited by hand", words::and(paths))
         }
         Reason::ProcessDefinition => "its process definition changes".to_owned(),
-        Reason::Unproven => "a lost run changed it and never saw it healthy".to_owned(),
+        Reason::Unproven => "an earlier run changed it and never saw it healthy".to_owned(),
         Reason::ReloadOwed => "it has not reloaded its changed files".to_owned(),
         Reason::Certificate => "it needs another certificate".to_owned(),
         Reason::CertificateDue => "its certificate is due for renewal".to_owned(),

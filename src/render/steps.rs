@@ -26,7 +26,8 @@ pub(super) fn section(plan: &Plan, writer: &TextWriter) -> String {
         let number = format!("{:>3}", index + 1);
         let head = wrapped(&group.head, 4, 6, writer.width);
         _ = writeln!(text, "{} {}", writer.paint(Tone::Quiet, &number), writer.paint(Tone::Strong, &head));
-        for line in details(group) {
+        let no_return = group.points_of_no_return().into_iter().map(|meaning| format!("POINT OF NO RETURN: {meaning}"));
+        for line in details(group).into_iter().chain(no_return) {
             _ = writeln!(text, "      {}", wrapped(&printable(&line, usize::MAX), 6, 8, writer.width));
         }
     }
@@ -48,11 +49,10 @@ fn staged(plan: &Plan, writer: &TextWriter) -> String {
     text
 }
 
-/// The lines below the headline of an entry.
-fn details(group: &StepGroup<'_>) -> Vec<String> {
+/// The actions, notes and reason of an entry.
+pub(super) fn details(group: &StepGroup<'_>) -> Vec<String> {
     let actions = Some(group.actions.join(", ")).filter(|actions| !actions.is_empty());
-    let no_return = group.points_of_no_return().into_iter().map(|meaning| format!("POINT OF NO RETURN: {meaning}"));
     let zones = group.zones.iter().map(|zone| format!("{}: {}", zone.name, zone.instances));
     let notes = zones.chain(group.notes.iter().cloned());
-    actions.into_iter().chain(notes).chain(group.reason.clone()).chain(no_return).collect()
+    actions.into_iter().chain(notes).chain(group.reason.clone()).collect()
 }

@@ -17,6 +17,19 @@ pub(super) enum Tone {
     Quiet,
 }
 
+impl Tone {
+    /// The tone of the sign in front of a difference.
+    pub(super) const fn of_sign(sign: char) -> Self {
+        match sign {
+            '+' => Self::Added,
+            '-' => Self::Removed,
+            '~' => Self::Changed,
+            '!' => Self::Bad,
+            _ => Self::Quiet,
+        }
+    }
+}
+
 /// Whether there is colour.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Style {
@@ -43,7 +56,7 @@ impl Style {
 
 /// Breaks text at blanks into lines of at most `width` columns. `first` columns of the first line are used already; the
 /// others are indented by `indent`. Long words are not broken, nor is text in backticks, which people paste.
-pub(super) fn wrapped(text: &str, first: usize, indent: usize, width: usize) -> String {
+pub fn wrapped(text: &str, first: usize, indent: usize, width: usize) -> String {
     let mut result = String::new();
     let mut column = first;
     for (index, word) in unbreakable(text).enumerate() {

@@ -73,7 +73,7 @@ fn diffs_can_be_shortened_or_hidden_and_colour_changes_no_text() {
     roles[3] = roles[3].clone().file("main.conf", &lines(100), OnChange::Restart);
     let declared = platform_of(&roles);
     let (plan, report) = plan(&PlanInput { platform: &declared, inventory: &before, options: &PlanOptions::default() });
-    let shown = |diff, colour| text(&plan, &report, &TextOptions { diff, width: 80, colour });
+    let shown = |diff, colour| text(&plan, &report, &TextOptions { diff, width: 80, colour, ..TextOptions::default() });
     let short = shown(DiffStyle::Short, false);
     assert!(short.contains("-key0=0") && !short.contains("+key100=100"), "{short}");
     assert!(short.contains("      ... 69 more lines, shown by --diff full\n"), "{short}");

@@ -1,9 +1,9 @@
-//! A plan as text for people: the headline, the differences, the steps in order, the notes and refusals.
+//! The full form of a plan as text: the headline, the edits, the differences, the steps in order, the notes and refusals.
 
 use super::headline::{effects, headline, refusals};
 use super::style::{Tone, wrapped};
 use super::text_writer::{TextOptions, TextWriter};
-use super::{changes, notes, steps};
+use super::{changes, edits, notes, steps};
 use crate::plan::{Plan, PlanReport};
 use std::fmt::Write as _;
 
@@ -13,6 +13,7 @@ pub fn text(plan: &Plan, report: &PlanReport, options: &TextOptions) -> String {
     let title = wrapped(&headline(plan), 0, 4, writer.width);
     let mut sections = vec![
         format!("{}\n", writer.paint(Tone::Strong, &title)),
+        edits::section(plan, report, &writer),
         changes::section(plan, &writer),
         steps::section(plan, &writer),
         notes::section(plan, report, &writer),

@@ -14,9 +14,20 @@ pub enum DiffStyle {
     None,
 }
 
+/// How much an output for people says.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Detail {
+    /// What people must know or decide. Things that are alike are folded.
+    Brief,
+    /// Everything.
+    Full,
+}
+
 /// Options of text for people.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct TextOptions {
+    /// The short or the full form.
+    pub detail: Detail,
     /// How much of the diffs is shown.
     pub diff: DiffStyle,
     /// Columns of the terminal. Lines of files are never broken.
@@ -27,7 +38,7 @@ pub struct TextOptions {
 
 impl Default for TextOptions {
     fn default() -> Self {
-        Self { diff: DiffStyle::Full, width: 80, colour: false }
+        Self { detail: Detail::Full, diff: DiffStyle::Full, width: 80, colour: false }
     }
 }
 
@@ -37,11 +48,17 @@ pub(super) struct TextWriter {
     pub(super) style: Style,
     pub(super) width: usize,
     pub(super) diff: DiffStyle,
+    pub(super) detail: Detail,
 }
 
 impl TextWriter {
     pub(super) fn new(options: &TextOptions) -> Self {
-        Self { style: Style { colour: options.colour }, width: options.width.max(40), diff: options.diff }
+        Self {
+            style: Style { colour: options.colour },
+            width: options.width.max(40),
+            diff: options.diff,
+            detail: options.detail,
+        }
     }
 
     pub(super) fn paint(&self, tone: Tone, text: &str) -> String {

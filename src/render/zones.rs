@@ -5,6 +5,7 @@ use super::style::{Style, Tone};
 use crate::desired::{DesiredService, Platform};
 use crate::inventory::{ZoneLoss, lasting_rules, printable};
 use crate::model::{InstanceId, Name, ServiceName, ZoneName};
+use indexmap::IndexMap;
 use serde::Serialize;
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -122,14 +123,36 @@ impl ServiceLoss<'_> {
 }
 
 impl ZoneStatus {
+    /// Zones with the same verdict and findings share their lines. While the platform `has_root_cause`, the findings only
+    /// repeat that.
+    pub(super) fn brief(zones: &[Self], has_root_cause: bool, style: Style) -> String {
+        let mut alike: IndexMap<String, Vec<&str>> = IndexMap::new();
+        for zone in zones {
+            let findings = if has_root_cause { String::new() } else { zone.findings() };
+            alike.entry(format!("{}\n{findings}", zone.verdict(style))).or_default().push(zone.zone.as_str());
+        }
+        let lines = |(text, names): (String, Vec<&str>)| {
+            let subject = if names.len() == 1 { "zone" } else { "each of the zones" };
+            format!("{subject} {}: {text}", style.paint(Tone::Strong, &names.join(", ")))
+        };
+        alike.into_iter().map(lines).collect()
+    }
+
     /// The verdict, and a line for each finding. Findings with the same help share it.
     pub(super) fn text(&self, style: Style) -> String {
-        let verdict = match self.survives {
+        format!("zone {}: {}\n{}", style.paint(Tone::Strong, self.zone.as_str()), self.verdict(style), self.findings())
+    }
+
+    fn verdict(&self, style: Style) -> String {
+        match self.survives {
             Some(true) => style.paint(Tone::Added, "the platform would survive its loss"),
             Some(false) => style.paint(Tone::Bad, "the platform would not survive its loss"),
             None => style.paint(Tone::Changed, "it is not known whether the platform would survive its loss"),
-        };
-        let mut text = format!("zone {}: {verdict}\n", style.paint(Tone::Strong, self.zone.as_str()));
+        }
+    }
+
+    fn findings(&self) -> String {
+        let mut text = String::new();
         for findings in self.failures.chunk_by(|a, b| a.help == b.help) {
             for finding in findings {
                 _ = writeln!(text, "  {}: {}", finding.service, finding.says);

@@ -138,7 +138,7 @@ fn refusals_missing_hosts_and_leftover_settings_are_shown() {
         cluster.set_setting(&service_name(1), &setting(), CHANGED.into());
         let gates = all(&cluster).await;
         assert!(gates.passes, "a rollout puts it right: {gates:#?}");
-        assert!(gates.services[1].first[0].starts_with("set moves of beta to null"), "{gates:#?}");
+        assert!(gates.services[1].first[0].starts_with("set moves of beta to its default"), "{gates:#?}");
         cluster.set_setting(&service_name(1), &setting(), serde_json::Value::Null);
 
         let unreachable = BTreeMap::from([(host(3), Duration::ZERO)]);

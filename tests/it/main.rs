@@ -79,6 +79,7 @@ mod network;
 mod objections;
 mod old_units;
 mod open_ports;
+mod outputs;
 mod own_certificates;
 mod pinned_modules;
 mod platform;

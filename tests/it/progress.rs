@@ -9,7 +9,7 @@ use es_cluster::apply::{self, ApplyOptions, Cancel};
 use es_cluster::desired::Platform;
 use es_cluster::host::Claim;
 use es_cluster::inventory::{Durations, Typical};
-use es_cluster::progress::{self, Eta, ProgressStyle};
+use es_cluster::progress::{self, BriefLines, Eta, ProgressStyle};
 use es_cluster::sim::{Behaviour, SimCluster};
 use rustix::pty::{OpenptFlags, grantpt, openpt, ptsname, unlockpt};
 use rustix::termios::{Winsize, tcsetwinsize};
@@ -73,7 +73,7 @@ fn run(style: &str, columns: u16, rows: u16, resized: Option<(u16, u16)>) -> See
     while let Ok(bytes) = receiver.recv_timeout(deadline.saturating_duration_since(Instant::now())) {
         seen.take(&bytes);
         if let Some((columns, rows)) =
-            resized.filter(|_| String::from_utf8_lossy(&seen.raw).contains("await healthy: done"))
+            resized.filter(|_| String::from_utf8_lossy(&seen.raw).contains("canary restarted"))
         {
             tcsetwinsize(&seen.controller, size(columns, rows)).expect("resized");
             seen.screen.screen_mut().set_size(cells(rows), cells(columns));
@@ -160,7 +160,8 @@ async fn applied(cluster: &SimCluster, platform: &Platform, style: ProgressStyle
     let claim = Claim { who: "a test".into(), why: "esapply".into(), since: "now".into(), job: None };
     let options = ApplyOptions::new(claim, format!("{style:?}"), false);
     let (sender, receiver) = tokio::sync::mpsc::channel(1024);
-    let shown = progress::run(receiver, style, out, None, Some(Eta::new(&plan, &durations)));
+    let shown =
+        progress::run(receiver, style, out, None, Some(Eta::new(&plan, &durations)), Some(BriefLines::new(&plan)));
     let done = apply::apply(&plan, platform, &inventory, cluster, options, sender, Cancel::new());
     let (_, outcome) = tokio::join!(shown, done);
     assert_eq!(outcome.exit_code(), 0, "{outcome:#?}");

@@ -58,6 +58,8 @@ impl Ran {
 
 /// A cluster on sandbox hosts, or on machines that are reached over SSH.
 pub struct Lab {
+    /// Whether the programs print their short form. Otherwise they get `-v`: most tests ask for single actions and instances.
+    pub is_brief: bool,
     /// The folder of `cluster.kdl`: one controller.
     pub controller: PathBuf,
     /// The prefixes of the hosts are below this folder.
@@ -112,7 +114,7 @@ impl Lab {
         let hosts = Path::new("/var/tmp/es_cluster").join(&cluster);
         let controller = std::env::temp_dir().join(&cluster).join("controller");
         let cache_home = shared::path("cache");
-        Self { controller, hosts, cache_home, network, cluster, machines: None, _claim: Some(claim) }
+        Self { is_brief: false, controller, hosts, cache_home, network, cluster, machines: None, _claim: Some(claim) }
     }
 
     /// The same on separate machines: in the file, hosts that are reached over SSH take the place of the sandbox hosts.
@@ -125,7 +127,17 @@ impl Lab {
         let reached = format!("{cluster_node}\n    {}\n   ", machines.ssh_node());
         let text = text.replace(" transport=\"local\"", "").replace(cluster_node, &reached);
         let cache_home = shared::path("cache");
-        Self { controller, hosts, cache_home, network, cluster, machines: Some(machines), _claim: None }.begin(&text)
+        Self {
+            is_brief: false,
+            controller,
+            hosts,
+            cache_home,
+            network,
+            cluster,
+            machines: Some(machines),
+            _claim: None,
+        }
+        .begin(&text)
     }
 
     fn begin(self, text: &str) -> Self {
@@ -205,6 +217,10 @@ impl Lab {
             other => panic!("no program {other}"),
         };
         let mut command = Command::new(path);
+        // `explain` lists other things with this option.
+        if !self.is_brief && args.first() != Some(&"explain") {
+            command.arg("-v");
+        }
         command.args(args).current_dir(&self.controller).env("XDG_CACHE_HOME", &self.cache_home).env("NO_COLOR", "1");
         let maven_options = format!("{} {QUICK_JAVA}", std::env::var("MAVEN_OPTS").unwrap_or_default());
         command.env("MAVEN_OPTS", maven_options).env("ES_CLUSTER_MIRROR", shared::mirror()).stdin(Stdio::null());

@@ -149,7 +149,7 @@ fn one_setting(lab: &Lab) {
 /// left disabled is enabled first.
 fn gates(lab: &Lab) {
     let open = lab.esplan(&["gates"]).expect(0);
-    assert!(open.stdout.contains("first: set allocation of opensearch to null"), "{}", open.stdout);
+    assert!(open.stdout.contains("first: set allocation of opensearch to its default"), "{}", open.stdout);
     let request = |method: &str, path: &str, body: Option<&str>| {
         let (status, answer) = look::http(method, &lab.address(1), 9200, path, body).expect("an answer");
         assert_eq!(status, 200, "{answer}");

@@ -29,12 +29,14 @@ const BROKERS: &str = r#"kafka "broker" on="node[2-4]" {
 fn esapply(lab: &Lab, words: &[&str]) -> Ran {
     let ran = lab.run("esapply", words);
     println!("{}", ran.text());
+    assert!(!ran.text().contains("{{") && !ran.text().contains("null ->"), "template text or JSON");
     ran
 }
 
 /// What `esplan init` writes, with the edits of an operator.
 fn declared() -> Lab {
-    let lab = Lab::over_ssh("story", "cluster \"{cluster}\" {}", Machines::up(4, "root", false));
+    let mut lab = Lab::over_ssh("story", "cluster \"{cluster}\" {}", Machines::up(4, "root", false));
+    lab.is_brief = true;
     let machines = lab.machines.as_ref().expect("machines");
     provide_ingest_build(&lab, "2.19.4");
     provide_collector(&lab);
@@ -103,7 +105,11 @@ impl Story<'_> {
         );
         let report = ran.expect(0).text();
         assert!(report.lines().any(|line| line.contains("zone c is split") && line.contains("orders-0")));
-        assert!(report.contains(" sent, 0 missing"));
+        assert!(
+            report.contains(r#"~ roles > kafka "broker": heap "200m" -> "210m""#),
+            "the hosts have the earlier file"
+        );
+        assert!(report.contains(" sent, 0 missing") && report.contains("restarted in "));
         self.has_every_line_once();
     }
 

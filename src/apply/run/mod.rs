@@ -20,6 +20,9 @@ mod wait;
 pub use cancel::Cancel;
 pub(crate) use collect_report::next_after_rollback;
 pub(crate) use gate::limit_of;
+#[cfg(not(feature = "mutants"))]
+pub(crate) use mutation::Mutation;
+#[cfg(feature = "mutants")]
 pub use mutation::Mutation;
 pub(crate) use retry::retried;
 pub(crate) use site::StepSite;

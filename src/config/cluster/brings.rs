@@ -51,7 +51,7 @@ pub(super) fn place(roles: &mut Vec<Role>, module: &Spanned<ModuleName>, hosts: 
         return;
     }
     let hosts = hosts.into_iter().map(placed).collect();
-    roles.push(Role { hosts, ..Role::new(id, module.clone(), service, module.span) });
+    roles.push(Role { hosts, is_helper: true, ..Role::new(id, module.clone(), service, module.span) });
 }
 
 /// Each module that a role brings, at the place of that role, with its hosts.

@@ -3,7 +3,7 @@
 use crate::config::Files;
 use crate::config::read::{Child, Cx, MOST_BYTES, Node, arg, child, text, utf8};
 use crate::diag::{Code, Diag, SourceId, Sources, Span, Spanned};
-use kdl::KdlDocument;
+use kdl::{KdlDocument, KdlNode};
 
 /// Limit of the file with all its includes, in bytes.
 const MOST_TOGETHER: u64 = 8 * 1024 * 1024;
@@ -62,6 +62,11 @@ impl FileTree {
             self.collect(0, cx, &mut nodes);
         }
         nodes
+    }
+
+    /// The top-level nodes as they were parsed, file by file and without `include`.
+    pub(super) fn sections(&self) -> impl Iterator<Item = &KdlNode> {
+        self.files.iter().flat_map(|file| file.document.nodes()).filter(|node| node.name().value() != INCLUDE)
     }
 
     fn collect<'a>(&'a self, index: usize, cx: &'a Cx, nodes: &mut Vec<Node<'a>>) {

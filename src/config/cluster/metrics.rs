@@ -31,7 +31,11 @@ pub(super) fn add_exporters(roles: &mut Vec<Role>, library: &mut Library<'_>, cx
         }
         if let Some(exporter) = &section.exporter {
             library.need(&exporter.module.value, cx, sources);
-            exporters.extend(exporter_of(role, exporter, library, cx).map(|made| Role { hosts, ..made }));
+            exporters.extend(exporter_of(role, exporter, library, cx).map(|made| Role {
+                hosts,
+                is_helper: true,
+                ..made
+            }));
         }
     }
     for exporter in exporters {

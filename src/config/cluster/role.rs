@@ -28,6 +28,8 @@ pub struct Role {
     pub module: Spanned<ModuleName>,
     /// The label, when it has one.
     pub label: Option<String>,
+    /// Whether it comes with other roles, and the file does not name it.
+    pub is_helper: bool,
     /// The service it belongs to.
     pub service: ServiceName,
     /// Hosts it is placed on, selectors resolved.
@@ -77,6 +79,7 @@ impl Role {
             id,
             module,
             label: None,
+            is_helper: false,
             service,
             hosts: Vec::new(),
             external: Vec::new(),

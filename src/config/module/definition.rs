@@ -8,6 +8,7 @@ use super::client::ClientSpec;
 use super::connection::Connection;
 use super::consequences::{ConsequenceRule, consequence_rules};
 use super::drain::Drain;
+use super::explanations::Explanation;
 use super::exports::{Exports, UsedService, exports, used_service};
 use super::faults::{FaultRule, fault_rules};
 use super::files::{FileContent, FileSpec, file_specs};
@@ -31,6 +32,7 @@ use super::params::params_section;
 use super::phases::{Phases, all_phases};
 use super::port_security::PortSecurity;
 use super::probe::{Gate, Probe, StatusLine};
+use super::probe_words::HeartbeatOrigin;
 use super::process::Process;
 use super::progress::ProgressProbe;
 use super::read_lets::named_expression;
@@ -202,6 +204,8 @@ node! {
         overrides: Overrides = child("overrides", Overrides::parts()).or_empty(),
         /// Changes of a running service that delete data, or are refused for what they do to it.
         consequences: Vec<ConsequenceRule> = child("consequences", consequence_rules()).or_empty(),
+        /// What a changed setting or file means, in words for the plan.
+        explanations: Vec<Explanation> = child("because", Explanation::parts()).many(),
         /// How the service is backed up before a step without a way back.
         backup: Option<BackupSection> = child("backup", BackupSection::parts()).optional(),
         /// Lines for the service in `esplan status`.
@@ -242,6 +246,12 @@ node! {
 }
 
 impl Module {
+    /// Whether an instance writes or ships the lines of its own host.
+    pub fn ships_own_host(&self) -> bool {
+        let carried = self.healthy.as_ref().and_then(|gate| gate.heartbeats.as_ref());
+        self.heartbeats.is_some() || carried.is_some_and(|carried| carried.from == HeartbeatOrigin::Host)
+    }
+
     /// Whether its `artifact` names parts of the software.
     pub fn has_parts(&self) -> bool {
         self.artifact.as_ref().is_some_and(|artifact| !artifact.parts.is_empty())

@@ -3,6 +3,7 @@
 use super::parts::PlanParts;
 use super::{notes, platform_rules};
 use crate::diff::rounds;
+use crate::inventory::root_causes;
 use crate::model::ServiceName;
 use crate::plan::known::{Known, predict};
 use crate::plan::rules::{Safety, clocks, names, objections, stops};
@@ -67,7 +68,8 @@ pub(super) fn converge(input: &PlanInput<'_>, mut safety: Safety) -> (Plan, Plan
     settings::warn_of_unknown(input, &mut safety);
     settings::refuse_irreversible(input, &changes, &mut safety);
     let plan = PlanParts { steps, changes, diffs, later }.into_plan(input, safety);
-    (plan, PlanReport { notes, needs, failed_changes, ..PlanReport::default() })
+    let causes = root_causes(input.platform, input.inventory);
+    (plan, PlanReport { notes, needs, failed_changes, causes, ..PlanReport::default() })
 }
 
 /// Plans one round; returns the services that it completes.

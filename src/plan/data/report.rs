@@ -1,7 +1,8 @@
 //! What a plan leaves out or puts off, and why. It stands beside the plan and is no part of it.
 
 use crate::desired::OpenPort;
-use crate::inventory::Hold;
+use crate::diff::Edits;
+use crate::inventory::{Hold, RootCause};
 use crate::model::{HostName, InstanceId, ModuleName, Name, ServiceName};
 use crate::plan::{RequirementCheck, Warning};
 use serde::{Deserialize, Serialize};
@@ -24,6 +25,12 @@ pub struct PlanReport {
     /// declared state. Empty for a command such as a restart, which does not promise that state.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub failed_changes: BTreeMap<InstanceId, Hold>,
+    /// The faults that leave a part of the platform unknown.
+    #[serde(skip)]
+    pub causes: Vec<RootCause>,
+    /// What the operator has edited since the last apply, if that is known. The command that shows the plan adds it.
+    #[serde(skip)]
+    pub edits: Option<Edits>,
 }
 
 impl Warning {

@@ -29,6 +29,13 @@ pub struct RequirementCheck {
     pub(in crate::plan) topic: RequirementTopic,
 }
 
+impl RequirementCheck {
+    /// Whether it is a user that the plan creates.
+    pub fn is_new_user(&self) -> bool {
+        self.state == RequirementState::Fixed && self.topic == RequirementTopic::User
+    }
+}
+
 /// One requirement on one host. The order of its fields is the order of the table: the worst first.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 pub(in crate::plan) struct CheckedRequirement {

@@ -9,12 +9,16 @@ use crate::inventory::printable;
 use crate::model::InstanceId;
 use crate::plan::Deletion;
 use serde::Deserialize;
+use serde_json::json;
 use std::collections::BTreeMap;
 
 const RECORD: &str = "/job.json";
 
 /// Longest text of a host, in characters.
 const LONGEST: usize = 100;
+
+/// Seconds for which a platform counts as new.
+const FIRST_DAY: u64 = 24 * 3600;
 
 /// The part of `job.json` that matters here.
 #[derive(Debug, Deserialize)]
@@ -29,7 +33,7 @@ struct RecordedJob {
 pub(in crate::plan) fn find(known: &Known<'_>) -> BTreeMap<InstanceId, Vec<Deletion>> {
     let schedulers: Vec<&Facts<'_>> =
         known.instances.values().filter(|facts| facts.declared.module.scheduled_jobs().is_some()).collect();
-    if !schedulers.iter().any(|facts| facts.switch) || !known.instances.values().any(has_run) {
+    if !schedulers.iter().any(|facts| facts.switch) || is_first_install(known, &schedulers) {
         return BTreeMap::new();
     }
     // A job that is new on a host is compared with the same job on another one.
@@ -44,7 +48,7 @@ pub(in crate::plan) fn find(known: &Known<'_>) -> BTreeMap<InstanceId, Vec<Delet
         let deletions = records.flat_map(|record| {
             let has_job = facts.observed.is_some_and(|observed| observed.files.contains_key(record.path()));
             let earlier = if has_job { Some(*facts) } else { first_hosts.get(record.path()).copied() };
-            of_job(facts, record, earlier)
+            of_job(known, facts, record, earlier)
         });
         (facts.id().clone(), deletions.collect())
     };
@@ -52,8 +56,43 @@ pub(in crate::plan) fn find(known: &Known<'_>) -> BTreeMap<InstanceId, Vec<Delet
     schedulers.iter().filter(is_switched).map(of_instance).collect()
 }
 
+/// Whether nothing has run yet, or the first run has failed before a scheduler worked. A platform that has run for long
+/// in that state, or has services from elsewhere, may have old data.
+fn is_first_install(known: &Known<'_>, schedulers: &[&Facts<'_>]) -> bool {
+    let (platform, inventory) = (known.input.platform, known.input.inventory);
+    let is_unfinished = |facts: &&Facts<'_>| {
+        let first = inventory.last_applied().filter(|record| record.number == 1);
+        let has_worked =
+            facts.observed.is_some_and(|seen| seen.current.is_some() && (!seen.on_trial || seen.previous.is_some()));
+        !has_worked && first.is_some_and(|record| record.lists(facts.id(), &facts.declared.service))
+    };
+    let is_young = |facts: &Facts<'_>| {
+        facts.declared.adopts.is_none() && facts.running().is_none_or(|running| running.uptime < FIRST_DAY)
+    };
+    !known.instances.values().any(has_run)
+        || (schedulers.iter().all(is_unfinished)
+            && known.instances.values().all(is_young)
+            && platform.external.is_empty())
+}
+
+/// Whether the data may exist, by the condition of the job's module. Yes if that can't be evaluated.
+fn may_exist(known: &Known<'_>, job: &RecordedJob, limit: &JobDeletion) -> bool {
+    let platform = known.input.platform;
+    let holds = || {
+        let declared =
+            platform.jobs.iter().find(|one| one.role.as_str() == job.role && one.name.as_str() == job.job)?;
+        let condition = declared.deletes.iter().flatten().find(|one| one.what == limit.what)?.may_exist.as_ref()?;
+        let instance = platform.declared.values().find(|instance| instance.id.role == declared.role)?;
+        let answers = &known.input.inventory.services.get(&instance.service)?.settings;
+        let observed: BTreeMap<_, _> =
+            answers.iter().filter_map(|(name, value)| Some((name, value.as_ref().ok()?))).collect();
+        instance.context.with(&json!({ "observed": observed })).eval_bool(&condition.0).ok()
+    };
+    holds().unwrap_or(true)
+}
+
 /// What one job deletes, and did not where it has run `earlier`.
-fn of_job(facts: &Facts<'_>, record: &DesiredFile, earlier: Option<&Facts<'_>>) -> Vec<Deletion> {
+fn of_job(known: &Known<'_>, facts: &Facts<'_>, record: &DesiredFile, earlier: Option<&Facts<'_>>) -> Vec<Deletion> {
     let Ok(declared) = serde_json::from_str::<RecordedJob>(&record.content) else { return Vec::new() };
     let recorded = earlier.and_then(|earlier| recorded(earlier, record.path())?.deletes);
     let folder = record.path().trim_end_matches(RECORD);
@@ -77,7 +116,7 @@ fn of_job(facts: &Facts<'_>, record: &DesiredFile, earlier: Option<&Facts<'_>>) 
         );
         Some(Deletion { rule: format!("{role}/{job}"), instance: Some(facts.id().clone()), what, amount: None })
     };
-    declared.deletes.iter().flatten().filter_map(deletion).collect()
+    declared.deletes.iter().flatten().filter(|limit| may_exist(known, &declared, limit)).filter_map(deletion).collect()
 }
 
 /// The record in the current generation. A host sends its text only where it is not the declared one.

@@ -172,6 +172,7 @@ pub(crate) fn platform_of(roles: &[RoleSpec]) -> Platform {
         secrets,
         jobs,
         metrics_files: BTreeMap::new(),
+        helper_roles: BTreeSet::new(),
         clients: Vec::new(),
         accepted,
         file_conflicts: declared,

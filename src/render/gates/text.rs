@@ -1,10 +1,14 @@
 //! The gates as text. Those that would block a rollout have their answers.
 
 use super::{GateState, Gates, ServiceGates};
-use crate::inventory::{NetworkFault, NetworkReport, printable};
+use crate::desired::Platform;
+use crate::inventory::{NetworkFault, NetworkReport, RootCause, printable};
 use crate::model::InstanceId;
+use crate::plan::RequirementCheck;
+use crate::render::brief::refusal_lines;
 use crate::render::style::{Style, Tone, wrapped};
-use crate::render::{fold, network_faults, words};
+use crate::render::text_writer::{TextOptions, TextWriter};
+use crate::render::{causes, fold, host_requirements, network_faults, words};
 use std::fmt::Write as _;
 
 /// Longest text of a rule.
@@ -47,6 +51,52 @@ impl Gates {
             style.paint(tone, &wrapped(&self.verdict(), self.cluster.len() + 2, 2, width))
         );
         text
+    }
+
+    /// The short form: the refusals with their root causes, and only the gates that would block. `requirements` stand before
+    /// the verdict.
+    pub fn brief(
+        &self,
+        platform: &Platform,
+        found: &[RootCause],
+        requirements: &[RequirementCheck],
+        options: &TextOptions,
+    ) -> String {
+        let writer = TextWriter::new(options);
+        let mut services = String::new();
+        let (passing, others): (Vec<_>, Vec<_>) =
+            self.services.iter().partition(|service| service.runs && service.passes && service.first.is_empty());
+        for service in others {
+            let is_news =
+                |gate: &&GateState| !gate.holds && !found.iter().any(|cause| causes::is_repeated_by(cause, &gate.says));
+            let gates = service.gates.iter().filter(is_news).cloned().collect();
+            services.push_str(&section(&ServiceGates { gates, ..service.clone() }, writer.style, writer.width));
+        }
+        if !passing.is_empty() {
+            let names: Vec<&str> = passing.iter().map(|service| service.service.as_str()).collect();
+            let names = writer.paint(Tone::Strong, &names.join(", "));
+            _ = writeln!(services, "{names}: {}", writer.paint(Tone::Added, "would let a rollout pass"));
+        }
+        let refuses = |cause: &&RootCause| self.refusals.iter().any(|refusal| causes::leads_to(cause, refusal));
+        let refusing: Vec<&RootCause> = found.iter().filter(refuses).collect();
+        let verdict = if refusing.is_empty() {
+            self.verdict()
+        } else {
+            let (summary, next) = (causes::summary(&refusing), causes::next_command(&refusing, "esplan gates"));
+            format!("a rollout would not pass now, because {summary}; {next}")
+        };
+        let mut sections = vec![
+            refusal_lines(&self.refusals, found, &platform.hosts.keys().collect(), &writer),
+            services + network_section(&self.network, writer.style).strip_suffix('\n').unwrap_or_default(),
+            host_requirements::missing(requirements, &writer),
+            format!(
+                "{}: {}\n",
+                self.cluster,
+                writer.paint(if self.passes { Tone::Added } else { Tone::Bad }, &verdict)
+            ),
+        ];
+        sections.retain(|section| !section.is_empty());
+        sections.join("\n")
     }
 
     /// `a rollout would pass now`, or what would block it.

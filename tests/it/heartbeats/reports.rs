@@ -29,7 +29,7 @@ async fn shown(run: &Applied) -> [String; 3] {
     run.events.iter().for_each(|event| sender.try_send(event.clone()).expect("room"));
     drop(sender);
     let (mut text, mut json) = (Vec::new(), Vec::new());
-    let report = progress::run(receiver, ProgressStyle::Plain, &mut text, Some(&mut json), None).await;
+    let report = progress::run(receiver, ProgressStyle::Plain, &mut text, Some(&mut json), None, None).await;
     let [text, json] = [text, json].map(|bytes| String::from_utf8(bytes).expect("text"));
     [text, json, report.junit("flow").expect("a report")]
 }

@@ -83,6 +83,7 @@ pub(crate) fn bare_module(name: &str) -> Module {
         singleton: None,
         progress: Vec::new(),
         consequences: Vec::new(),
+        explanations: Vec::new(),
         release: ReleaseNotes::default(),
         jobs: indexmap::IndexMap::default(),
         upgrade: es_cluster::model::Upgrade::default(),

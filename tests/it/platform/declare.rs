@@ -224,6 +224,7 @@ pub(crate) fn declare(spec: &Spec) -> Platform {
         running_elsewhere: BTreeMap::new(),
         external: BTreeMap::new(),
         metrics_files: BTreeMap::new(),
+        helper_roles: std::collections::BTreeSet::new(),
         clients: Vec::new(),
     };
     let runtime = software("runtime", spec.runtime);

@@ -3,6 +3,7 @@
 
 use super::{converged, folder, nothing, numbered, platform_of};
 use crate::bad::Texts;
+use crate::outputs::assert_no_machine_talk;
 use crate::{golden, schemas};
 use es_cluster::check::check;
 use es_cluster::desired::Platform;
@@ -10,7 +11,7 @@ use es_cluster::diag;
 use es_cluster::inventory::{Durations, Inventory, Observation};
 use es_cluster::model::{HostName, Name};
 use es_cluster::plan::{CommitOrder, Plan, PlanInput, PlanOptions, Request, Target, plan};
-use es_cluster::render::{self, Format, GraphFormat, RolePlaces, ShownPlan};
+use es_cluster::render::{self, Detail, Format, GraphFormat, RolePlaces, ShownPlan, TextOptions};
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::fs;
@@ -193,7 +194,7 @@ impl Scenario {
         };
         let (mut differences, mut texts) = (Vec::new(), Vec::new());
         for format in Format::ALL {
-            let text = render::plan(*format, &shown, &render::TextOptions::default());
+            let text = render::plan(*format, &shown, &TextOptions::default());
             texts.push((*format, text.clone()));
             let text = if *format == Format::Html { numbered(&without_looks(&text), 12) } else { text };
             let text = numbered(&numbered(&text, 64), 16);
@@ -203,8 +204,17 @@ impl Scenario {
             let text = render::graph(&self.declared, &made, format).expect("services in an order");
             differences.extend(self.difference(&format!("graph.{extension}"), &without_looks(&text)));
         }
-        let status = render::status(&self.declared, &self.inventory).text(false);
-        differences.extend(self.difference("status.txt", &numbered(&status, 12)));
+        let status = render::status(&self.declared, &self.inventory);
+        differences.extend(self.difference("status.txt", &numbered(&status.text(false), 12)));
+        let options = TextOptions { detail: Detail::Brief, ..TextOptions::default() };
+        let (brief_plan, brief_status) = (render::plan(Format::Text, &shown, &options), status.brief(false));
+        let brief = format!("$ esplan\n{brief_plan}\n$ esplan status\n{brief_status}");
+        differences.extend(self.difference("brief.txt", &numbered(&brief, 12)));
+        for text in [&brief, &status.text(false), &render::text(&made, &report, &TextOptions::default())] {
+            assert_no_machine_talk(text);
+            assert!(!text.contains("lost run"), "{text}");
+        }
+        assert_nothing_is_hidden(&made, &brief_plan);
         golden::assert_equal(&differences);
         for (format, text) in &texts {
             self.check_format(*format, text);
@@ -213,7 +223,8 @@ impl Scenario {
 
     /// How a text differs from its golden file, if the scenario has one.
     fn difference(&self, file: &str, text: &str) -> Option<String> {
-        let kept = ["plan.txt", "status.txt"].contains(&file) || IN_EVERY_FORMAT.contains(&self.name.as_str());
+        let kept =
+            ["plan.txt", "status.txt", "brief.txt"].contains(&file) || IN_EVERY_FORMAT.contains(&self.name.as_str());
         if kept { golden::difference(&self.path.join(file), text) } else { None }
     }
 
@@ -230,6 +241,24 @@ impl Scenario {
                 assert!(words.contains(part), "{} lacks {part}:\n{text}", format.name());
             }
         }
+    }
+}
+
+/// The short form names each refusal and warning. If the plan can be applied, it also names each role that stops, and has a
+/// point of no return exactly if a step is one.
+fn assert_nothing_is_hidden(plan: &Plan, brief: &str) {
+    let names =
+        plan.refusals.iter().map(|refusal| &refusal.name).chain(plan.warnings.iter().map(|warning| &warning.name));
+    for name in names {
+        assert!(brief.contains(name.as_str()), "{name} is not in\n{brief}");
+    }
+    if plan.applyable() {
+        let steps = brief.split("\nsteps").nth(1).unwrap_or_default();
+        for (_, roll) in plan.rolls().filter(|(_, roll)| roll.stops()) {
+            assert!(steps.contains(&format!("{}@", roll.instance.role)), "{} is not in\n{brief}", roll.instance);
+        }
+        let has_no_return = plan.rolls().any(|(step, roll)| step.no_return && roll.rollback.is_none());
+        assert_eq!(steps.contains("POINT OF NO RETURN"), has_no_return || plan.deletes_data(), "{brief}");
     }
 }
 

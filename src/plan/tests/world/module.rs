@@ -83,6 +83,7 @@ pub(crate) fn module(module: &str) -> Module {
         singleton: None,
         progress: Vec::new(),
         consequences: Vec::new(),
+        explanations: Vec::new(),
         release: ReleaseNotes::default(),
         jobs: indexmap::IndexMap::default(),
         upgrade: crate::model::Upgrade::default(),

@@ -1,27 +1,27 @@
 //! The state of everything: each instance, and a verdict on each service.
 
+mod brief;
+mod selection;
+mod table;
+
 use super::certificates::{self, CertificateStatus};
-use super::change_line::override_line;
-use super::disks::{DiskStatus, DisksText};
+use super::disks::DiskStatus;
 use super::failed_changes::FailedChange;
 use super::faults::{FaultStatus, fault_statuses};
 use super::heartbeats::HeartbeatStatus;
 use super::jobs::{JobList, JobStatus};
 use super::json;
-use super::style::{Style, Tone};
 use super::words;
 use super::zones::{ZoneStatus, zones};
 use crate::desired::{DesiredService, HeartbeatFlow, IncompleteSoftware, Instance, Platform};
 use crate::diff::{self, Override};
 use crate::inventory::{
-    HoldKind, HostHeartbeats, InstanceObservation, Inventory, Observation, ProcessObservation, ValueReading, ZoneLoss,
-    printable,
+    HoldKind, HostHeartbeats, InstanceObservation, Inventory, Observation, ProcessObservation, RootCause, ValueReading,
+    ZoneLoss, printable, root_causes,
 };
 use crate::model::{InstanceId, Name, ServiceName, ZoneName};
 use serde::Serialize;
 use std::collections::BTreeMap;
-use std::fmt::Write as _;
-use std::time::Duration;
 
 /// Longest text of a host or service, in characters.
 const LONGEST: usize = 200;
@@ -56,6 +56,12 @@ pub struct Status {
     /// Declared changes that are held because they failed. They do not count for health.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub failed_changes: Vec<FailedChange>,
+    /// The faults that leave a part of the platform unknown.
+    #[serde(skip)]
+    causes: Vec<RootCause>,
+    /// The targets on the command line, if it is about a part of the platform.
+    #[serde(skip)]
+    selection: Option<String>,
 }
 
 /// The state of a service.
@@ -75,6 +81,9 @@ pub struct ServiceStatus {
     /// Those that could not be read, each with the reason. They do not count for its health.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub unread: BTreeMap<Name, String>,
+    /// Whether the file names none of its roles.
+    #[serde(skip)]
+    is_helper: bool,
     /// The values for people.
     #[serde(skip)]
     value_lines: Vec<String>,
@@ -130,7 +139,19 @@ pub fn status(platform: &Platform, inventory: &Inventory) -> Status {
     let cluster = platform.cluster.to_string();
     let (heartbeats, bad_jobs, zones) = (None, Vec::new(), Vec::new());
     let failed_changes = FailedChange::find(platform, inventory);
-    Status { cluster, healthy, unobserved, services, heartbeats, bad_jobs, incomplete_software, zones, failed_changes }
+    Status {
+        cluster,
+        healthy,
+        unobserved,
+        services,
+        heartbeats,
+        bad_jobs,
+        incomplete_software,
+        zones,
+        failed_changes,
+        causes: root_causes(platform, inventory),
+        selection: None,
+    }
 }
 
 fn service_status(platform: &Platform, service: &DesiredService, inventory: &Inventory) -> ServiceStatus {
@@ -166,6 +187,7 @@ fn service_status(platform: &Platform, service: &DesiredService, inventory: &Inv
         lines,
         values: BTreeMap::new(),
         unread: BTreeMap::new(),
+        is_helper: service.instances.iter().all(|id| platform.helper_roles.contains(&id.role)),
         value_lines: Vec::new(),
         faults,
         overridden,
@@ -309,57 +331,9 @@ impl Status {
         json::printable(&serde_json::to_string_pretty(self).unwrap_or_default()) + "\n"
     }
 
-    /// The state for people: a table for each service, under its verdict.
-    pub fn text(&self, colour: bool) -> String {
-        let style = Style { colour };
-        let mut text = String::new();
-        let instances = self.services.iter().flat_map(|service| &service.instances);
-        let longest = |lengths: &mut dyn Iterator<Item = usize>| lengths.max().unwrap_or(0);
-        let widths = ColumnWidths {
-            name: longest(&mut instances.clone().map(|instance| instance.instance.to_string().chars().count())),
-            address: longest(&mut instances.filter_map(|instance| instance.address.as_ref()).map(String::len)),
-        };
-        for service in &self.services {
-            let tone = if service.healthy { Tone::Added } else { Tone::Bad };
-            let (name, verdict) = (style.paint(Tone::Strong, &service.service), style.paint(tone, &service.verdict));
-            _ = writeln!(text, "{name}: {verdict}");
-            for line in service.lines.iter().chain(&service.value_lines) {
-                _ = writeln!(text, "  {line}");
-            }
-            text.extend(service.faults.iter().map(|fault| fault.text(style)));
-            text.extend(certificates::status_lines(&service.certificates, style));
-            for found in &service.overridden {
-                let owner = found.instance.as_ref().map(|id| format!(" on {id}")).unwrap_or_default();
-                _ = writeln!(
-                    text,
-                    "  {}: {}",
-                    style.paint(Tone::Changed, &format!("drift{owner}")),
-                    override_line(found)
-                );
-            }
-            for instance in &service.instances {
-                text.push_str(&row(instance, &widths, style));
-            }
-            text.push('\n');
-        }
-        text.extend(self.heartbeats.iter().map(|heartbeats| heartbeats.text(style)));
-        if !self.zones.is_empty() {
-            text.extend(self.zones.iter().map(|zone| zone.text(style)));
-            text.push('\n');
-        }
-        for job in &self.bad_jobs {
-            _ = writeln!(
-                text,
-                "job {}: {}\n",
-                style.paint(Tone::Strong, &job.job),
-                style.paint(Tone::Bad, &job.verdict)
-            );
-        }
-        for IncompleteSoftware { message, help } in &self.incomplete_software {
-            _ = writeln!(text, "{}\n  {help}\n", style.paint(Tone::Changed, message));
-        }
-        let not_healthy = (!self.healthy).then(|| self.not_healthy());
-        text + &FailedChange::with_verdict(&self.failed_changes, &self.cluster, not_healthy, style)
+    /// The cluster's name, with the selection.
+    fn subject(&self) -> String {
+        self.selection.as_ref().map_or_else(|| self.cluster.clone(), |words| format!("{} ({words})", self.cluster))
     }
 
     fn not_healthy(&self) -> String {
@@ -377,24 +351,4 @@ impl Status {
         }
         parts.join("; ")
     }
-}
-
-struct ColumnWidths {
-    name: usize,
-    address: usize,
-}
-
-fn row(status: &InstanceStatus, widths: &ColumnWidths, style: Style) -> String {
-    let tone = if status.healthy { Tone::Added } else { Tone::Bad };
-    let state = style.paint(tone, &format!("{:<12}", status.state));
-    let uptime = status.uptime.map_or("-".to_owned(), |seconds| words::duration(Duration::from_secs(seconds.max(1))));
-    let (version, generation) = (status.version.as_deref().unwrap_or("-"), status.generation.as_deref().unwrap_or("-"));
-    let (id, name_width) = (status.instance.to_string(), widths.name);
-    let (address, address_width) = (status.address.as_deref().unwrap_or("-"), widths.address);
-    let DisksText { cell, lines } = DisksText::of(&status.disks, style);
-    let line = format!(
-        "  {id:<name_width$}  {state}  {address:<address_width$}  {version:<9}  {generation:<12}  {uptime:<6}  {cell}{}",
-        status.note
-    );
-    format!("{}\n{lines}", line.trim_end())
 }

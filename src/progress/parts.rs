@@ -1,0 +1,145 @@
+//! The parts of a run that each get one line: the staging, instances that change together, the settings of a service.
+
+use super::lines::{about, short};
+use crate::model::{HostName, InstanceId};
+use crate::plan::{GateKind, Plan, Step, StepId, StepKind, Wave};
+use crate::render::{self, verb};
+use indexmap::IndexSet;
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+/// A gate that holds sooner has no line.
+const NOTABLE_WAIT: Duration = Duration::from_secs(15);
+
+/// Steps that share a line.
+#[derive(Debug)]
+pub(super) struct Part {
+    kind: PartKind,
+    /// Its hosts, instances or service.
+    pub(super) subject: String,
+    /// What it has done at its end: `restarted`.
+    pub(super) deed: String,
+    pub(super) steps: usize,
+    pub(super) done: usize,
+    began: Option<Duration>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum PartKind {
+    Staging,
+    Gate,
+    /// It has no line of its own: it only tidies up, or each of its batches has one.
+    Silent,
+    Work,
+}
+
+/// The parts of a plan. A step that is in none has its own line.
+#[derive(Debug)]
+pub(super) struct Parts {
+    all: Vec<Part>,
+    by_step: BTreeMap<StepId, usize>,
+}
+
+impl Parts {
+    pub(super) fn of(plan: &Plan) -> Self {
+        let (staged, others): (Vec<&Step>, Vec<&Step>) = plan.steps.iter().partition(|step| step.kind.stages());
+        let mut parts = Self { all: Vec::new(), by_step: BTreeMap::new() };
+        for steps in std::iter::once(staged.as_slice()).chain(others.chunk_by(|one, next| share_line(one, next))) {
+            let Some(part) = Part::of(steps) else { continue };
+            parts.by_step.extend(steps.iter().map(|step| (step.id.clone(), parts.all.len())));
+            parts.all.push(part);
+        }
+        parts
+    }
+
+    pub(super) fn index(&self, step: &StepId) -> Option<usize> {
+        self.by_step.get(step).copied()
+    }
+
+    pub(super) fn get(&self, step: &StepId) -> Option<&Part> {
+        self.all.get(self.index(step)?)
+    }
+
+    pub(super) fn staging(&self) -> Option<&Part> {
+        self.all.first().filter(|part| part.is_staging())
+    }
+
+    /// Notes that a step has begun, and returns its part.
+    pub(super) fn begin(&mut self, step: &StepId, at: Duration) -> Option<&Part> {
+        let part = self.all.get_mut(*self.by_step.get(step)?)?;
+        part.began.get_or_insert(at);
+        Some(part)
+    }
+
+    /// Notes that a step has ended. Returns its part if that was the last step of it.
+    pub(super) fn end(&mut self, step: &StepId) -> Option<&Part> {
+        let part = self.all.get_mut(*self.by_step.get(step)?)?;
+        part.done += 1;
+        (part.done == part.steps).then_some(part)
+    }
+}
+
+fn share_line(one: &Step, next: &Step) -> bool {
+    match (&one.kind, &next.kind) {
+        (StepKind::Roll(roll), StepKind::Roll(other)) => {
+            one.after == next.after
+                && one.wave == next.wave
+                && roll.service == other.service
+                && verb(roll) == verb(other)
+        }
+        (StepKind::Repair { service, .. }, StepKind::Repair { service: other, .. }) => service == other,
+        (StepKind::BeginDestroy { .. }, StepKind::BeginDestroy { .. })
+        | (StepKind::Destroy { .. }, StepKind::Destroy { .. }) => true,
+        _ => false,
+    }
+}
+
+impl Part {
+    fn of(steps: &[&Step]) -> Option<Self> {
+        let first = steps.first()?;
+        let instances = || steps.iter().flat_map(|step| step.kind.instances());
+        let hosts = || {
+            let of_instances = instances().map(|id: &InstanceId| &id.host);
+            render::hosts(
+                steps.iter().filter_map(|step| step.kind.host()).chain(of_instances).collect::<Vec<&HostName>>(),
+            )
+        };
+        let canary = if first.wave == Some(Wave::Canary) { "canary " } else { "" };
+        let roll_deed = || first.kind.rolls().first().map(|roll| format!("{canary}{}", verb(roll).1));
+        let (kind, subject, deed) = match &first.kind {
+            kind if kind.stages() => (PartKind::Staging, hosts(), "staged".to_owned()),
+            StepKind::Roll(_) => (PartKind::Work, render::instances(instances()), roll_deed()?),
+            StepKind::PickNext { .. } => (PartKind::Silent, String::new(), roll_deed()?),
+            StepKind::Repair { service, .. } => {
+                (PartKind::Work, service.to_string(), format!("set {}", settings(steps)))
+            }
+            StepKind::Gate { service, gate, .. } => {
+                let state = if *gate == GateKind::Healthy { "healthy" } else { "reached its final state" };
+                (PartKind::Gate, service.to_string(), state.to_owned())
+            }
+            StepKind::Destroy { .. } => (PartKind::Work, hosts(), "cleared".to_owned()),
+            StepKind::Describe { .. } | StepKind::Collect { .. } | StepKind::BeginDestroy { .. } => {
+                (PartKind::Silent, String::new(), String::new())
+            }
+            _ => return None,
+        };
+        Some(Self { kind, subject, deed, steps: steps.len(), done: 0, began: None })
+    }
+
+    pub(super) fn is_staging(&self) -> bool {
+        self.kind == PartKind::Staging
+    }
+
+    /// The line at its end.
+    pub(super) fn line(&self, at: Duration) -> Option<String> {
+        let took = at.saturating_sub(self.began?);
+        let is_shown = self.kind != PartKind::Silent && (self.kind != PartKind::Gate || took >= NOTABLE_WAIT);
+        is_shown.then(|| about(at, &self.subject, &format!("{} in {}", self.deed, short(took))))
+    }
+}
+
+fn settings(steps: &[&Step]) -> String {
+    let name =
+        |step: &&Step| if let StepKind::Repair { setting, .. } = &step.kind { Some(setting.to_string()) } else { None };
+    Vec::from_iter(steps.iter().filter_map(name).collect::<IndexSet<_>>()).join(", ")
+}

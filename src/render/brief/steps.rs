@@ -1,0 +1,149 @@
+//! The steps in the short form. The canary and the rest of a role are one entry, and so are the settings of a service. The
+//! usual actions and gates are left out.
+
+use super::reasons::reason;
+use crate::inventory::printable;
+use crate::model::{InstanceId, ServiceName};
+use crate::plan::{Action, Reason, Roll, Step, StepKind, Wave};
+use crate::render::actions::verb;
+use crate::render::step_group::{GroupKind, Pace, StepGroup};
+use crate::render::step_groups::step_groups;
+use crate::render::steps::details;
+use crate::render::style::{Tone, wrapped};
+use crate::render::text_writer::TextWriter;
+use crate::render::{ShownPlan, fold, words};
+use indexmap::IndexSet;
+use std::collections::BTreeSet;
+use std::fmt::Write as _;
+
+/// A numbered line, and the lines below it.
+struct BriefStep {
+    head: String,
+    details: Vec<String>,
+}
+
+/// All steps that a reviewer must know.
+pub(super) fn section(shown: &ShownPlan<'_>, writer: &TextWriter) -> String {
+    let (plan, helpers) = (shown.plan, &shown.platform.helper_roles);
+    let rolled: BTreeSet<&ServiceName> = plan.rolls().map(|(_, roll)| &roll.service).collect();
+    let mut groups = step_groups(plan);
+    groups.retain(|group| {
+        !matches!(group.kind, GroupKind::Gate(_)) || group.service.is_none_or(|one| !rolled.contains(one))
+    });
+    // The differences list new helpers, and their start disturbs nothing.
+    groups.retain(|group| {
+        let is_new = group.step.is_some_and(|step| step.reason == [Reason::New]);
+        !(is_new
+            && group.instances.iter().all(|id| helpers.contains(&id.role))
+            && group.points_of_no_return().is_empty())
+    });
+    let mut text = String::new();
+    for (index, alike) in groups.chunk_by(belong_together).enumerate() {
+        let Some(BriefStep { head, mut details }) = brief_step(alike, shown) else { continue };
+        details.extend(points_of_no_return(alike));
+        let number = writer.paint(Tone::Quiet, &format!("{:>3}", index + 1));
+        _ = writeln!(text, "{number} {}", writer.paint(Tone::Strong, &wrapped(&head, 4, 6, writer.width)));
+        for line in details {
+            _ = writeln!(text, "      {}", wrapped(&printable(&line, usize::MAX), 6, 8, writer.width));
+        }
+    }
+    if text.is_empty() {
+        return text;
+    }
+    let waits_for_heartbeats = plan.heartbeats.as_ref().is_some_and(|gates| gates.at_end);
+    let heading = if waits_for_heartbeats { "steps; the run ends when new heartbeats have arrived" } else { "steps" };
+    format!("{}\n{text}", writer.paint(Tone::Strong, heading))
+}
+
+fn belong_together(one: &StepGroup<'_>, next: &StepGroup<'_>) -> bool {
+    let role = |group: &StepGroup<'_>| group.instances.first().map(|id| id.role.clone());
+    let are_rolls = matches!(one.kind, GroupKind::Roll(Some(Wave::Canary | Wave::Rest)))
+        && next.kind == GroupKind::Roll(Some(Wave::Rest))
+        && role(one) == role(next)
+        && usual_verb(one).is_some()
+        && usual_verb(one) == usual_verb(next);
+    let are_settings = plain_setting(one).is_some() && plain_setting(next).is_some();
+    one.service == next.service && one.phase == next.phase && (are_rolls || are_settings)
+}
+
+fn brief_step(groups: &[StepGroup<'_>], shown: &ShownPlan<'_>) -> Option<BriefStep> {
+    let first = groups.first()?;
+    let phase = first.phase.map(|phase| format!(" ({phase})")).unwrap_or_default();
+    if let Some(verb) = usual_verb(first) {
+        let instances: BTreeSet<&InstanceId> = groups.iter().flat_map(|group| &group.instances).copied().collect();
+        let is_helper = |id: &InstanceId| shown.platform.helper_roles.contains(&id.role);
+        // A helper follows the roles that change with it.
+        let follows =
+            instances.iter().all(|id| is_helper(id)) && shown.plan.rolls().any(|(_, roll)| !is_helper(&roll.instance));
+        let steps =
+            groups.iter().filter_map(|group| group.step).filter(|step| step.reason != [Reason::New] && !follows);
+        let reasons: IndexSet<String> = steps.filter_map(|step| reason(step, shown)).collect();
+        let head =
+            format!("{verb} {}{}{phase}", fold::instances(instances.iter().copied()), order(groups, instances.len()));
+        return Some(BriefStep { head, details: Vec::from_iter(reasons) });
+    }
+    if groups.len() > 1 {
+        let names: IndexSet<String> = groups.iter().filter_map(plain_setting).collect();
+        let owners: Vec<&InstanceId> = groups.iter().filter_map(owner_of_setting).collect();
+        let owner = if owners.len() == groups.len() { fold::instances(owners) } else { first.service?.to_string() };
+        let head = format!("set {} of {owner}{phase}", words::and(&Vec::from_iter(names)));
+        return Some(BriefStep { head, details: Vec::new() });
+    }
+    let details = if plain_setting(first).is_some() { Vec::new() } else { details(first) };
+    Some(BriefStep { head: first.head.clone(), details })
+}
+
+/// `restart`, for a canary, a rest or a start that does nothing out of the ordinary.
+fn usual_verb(group: &StepGroup<'_>) -> Option<&'static str> {
+    let is_unusual = |action: &Action| {
+        matches!(
+            action,
+            Action::IfLeads
+                | Action::Drain { .. }
+                | Action::Withdraw
+                | Action::Hold { .. }
+                | Action::Release
+                | Action::StopUnsupervised { .. }
+                | Action::MaskUnit { .. }
+        )
+    };
+    let is_usual_wave = matches!(group.kind, GroupKind::Roll(Some(Wave::Canary | Wave::Rest | Wave::Bootstrap)));
+    let roll: &Roll = group.step?.kind.rolls().first().filter(|_| is_usual_wave)?;
+    (!roll.has(is_unusual)).then(|| verb(roll).0)
+}
+
+/// The name of a setting that simply gets its declared value.
+fn plain_setting(group: &StepGroup<'_>) -> Option<String> {
+    let Step { kind: StepKind::Repair { setting, .. }, reason, deletes, .. } = group.step? else { return None };
+    (deletes.is_empty() && !reason.contains(&Reason::Overrides)).then(|| setting.to_string())
+}
+
+fn owner_of_setting<'a>(group: &StepGroup<'a>) -> Option<&'a InstanceId> {
+    if let StepKind::Repair { instance, .. } = &group.step?.kind { instance.as_ref() } else { None }
+}
+
+/// `: a canary, then one after the other, the leader last`.
+fn order(groups: &[StepGroup<'_>], instances: usize) -> String {
+    let part = |group: &StepGroup<'_>| match (group.kind, group.pace) {
+        (GroupKind::Roll(Some(Wave::Canary)), _) if group.take == 1 => "a canary".to_owned(),
+        (GroupKind::Roll(Some(Wave::Canary)), _) => format!("{} canaries", group.take),
+        _ if group.take == 1 => "one more".to_owned(),
+        (_, Pace::One) => "one after the other".to_owned(),
+        (_, Pace::Some(budget)) => format!("{budget} at a time"),
+        (_, Pace::Waves(waves)) if group.zones.is_empty() => words::count(waves, "wave"),
+        (_, Pace::Waves(waves)) => format!("zone by zone in {}", words::count(waves, "wave")),
+        (_, Pace::All) => "together".to_owned(),
+    };
+    if instances == 1 {
+        return String::new();
+    }
+    let taken: usize = groups.iter().map(|group| group.take).sum();
+    let only = if taken < instances { format!("only {taken} of them, ") } else { String::new() };
+    let parts: IndexSet<String> = groups.iter().map(part).collect();
+    let leader = if groups.iter().any(|group| group.leader_last) { ", the leader last" } else { "" };
+    format!(": {only}{}{leader}", Vec::from_iter(parts).join(", then "))
+}
+
+fn points_of_no_return(groups: &[StepGroup<'_>]) -> Vec<String> {
+    StepGroup::points_of_no_return_in(groups).iter().map(|meaning| format!("POINT OF NO RETURN: {meaning}")).collect()
+}

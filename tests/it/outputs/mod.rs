@@ -1,0 +1,244 @@
+//! Outputs for people are short, name each cause once, and raise no false alarm. `fixtures/outputs` has those of a secured log
+//! platform on three hosts.
+
+mod commands;
+mod edits;
+mod log_platform;
+
+use crate::golden;
+use crate::platform::drive::{paused, settle};
+use es_cluster::inventory::{Inventory, NotObserved, Observation, Verdict};
+use es_cluster::model::{HostName, InstanceId, Name, RoleId, ServiceName};
+use es_cluster::plan::{PlanOptions, Target};
+use es_cluster::render::Detail;
+use es_cluster::sim::{Faults, GenerationFault};
+use log_platform::{FILE, LogPlatform, edited, progress_text, with_hosts};
+use serde_json::json;
+use std::collections::BTreeMap;
+use std::path::Path;
+
+/// The most lines of each output, on three hosts.
+const LIMITS: [(&str, usize); 9] = [
+    ("first-plan", 50),
+    ("first-run", 60),
+    ("one-setting", 25),
+    ("zones-metrics-backup", 70),
+    ("status", 30),
+    ("status-dead-host", 30),
+    ("plan-dead-host", 15),
+    ("wrong-password", 15),
+    ("failed-canary", 20),
+];
+
+/// `esplan` adds the time and the digest to a plan that can be applied.
+const BELOW_PLAN: usize = 2;
+
+/// Fails for template text, escaped JSON and `null`.
+#[track_caller]
+pub(crate) fn assert_no_machine_talk(text: &str) {
+    let is_diff = |line: &&str| line.strip_prefix("      ").is_some_and(|line| line.starts_with(['+', '-', ' ', '@']));
+    for line in text.lines().filter(|line| !is_diff(line)) {
+        let has_null = line.split(|c: char| !c.is_alphanumeric()).any(|word| word == "null");
+        assert!(!has_null && !["{{", "{%", "\\\"", "{\""].iter().any(|part| line.contains(part)), "{line}\nin\n{text}");
+    }
+}
+
+fn id(role: &str, host: &str) -> InstanceId {
+    InstanceId::new(RoleId::new(role).expect("a role"), HostName::new(host).expect("a host"))
+}
+
+fn search() -> ServiceName {
+    ServiceName::new("opensearch").expect("a name")
+}
+
+fn with_dead_host(mut inventory: Inventory) -> Inventory {
+    let why = "looking at the host: the host can't be reached: no answer from 10.0.0.3:22 within 10 s; \
+               help: check that the host is up and that no firewall blocks the port";
+    let host = HostName::new("node3").expect("a host");
+    inventory.services.values_mut().for_each(|service| service.ready.retain(|id, _| id.host != host));
+    inventory.hosts.insert(host, Observation::Unseen(NotObserved { why: why.to_owned() }));
+    inventory
+}
+
+/// The answers of a real OpenSearch, as the probes report them.
+fn with_wrong_password(mut inventory: Inventory) -> Inventory {
+    let says = |id: &InstanceId| {
+        format!(
+            "{id}: GET :9200/: it rejects the value of secret `opensearch-es-cluster` (it answered 401); if it still runs \
+             with the previous value, declare where that is with `previous` in the secret's block"
+        )
+    };
+    let of_first = says(&id("opensearch", "node1"));
+    for (name, service) in &mut inventory.services {
+        if *name == search() {
+            service.ready.iter_mut().for_each(|(id, verdict)| *verdict = Verdict::rejected(says(id)));
+            service.healthy = Some(Verdict::rejected(of_first.clone()));
+        }
+        if ["opensearch", "indexer"].contains(&name.as_str()) {
+            service.settings.values_mut().for_each(|value| *value = Err(of_first.clone()));
+        }
+    }
+    inventory
+}
+
+/// The setting of a repository that OpenSearch does not know yet.
+fn without_repository(mut inventory: Inventory) -> Inventory {
+    let settings = &mut inventory.services.get_mut(&search()).expect("a service").settings;
+    settings.insert(Name::new("repository").expect("a name"), Ok(json!({ "keeps": {}, "conflict": null })));
+    inventory
+}
+
+fn with_zones_metrics_and_backup(file: &str, hosts: usize) -> String {
+    let zoned = (1..=hosts).fold(file.to_owned(), |text, number| {
+        let zone = ["a", "b", "c"][(number - 1) * 3 / hosts];
+        edited(&text, &format!("number={number}\n"), &format!("number={number} zone=\"{zone}\"\n"))
+    });
+    let text = edited(&zoned, "versions {", "versions {\nprometheus \"2.42.0\"");
+    let text = edited(&text, "roles {", "roles {\nprometheus on=\"node1\"");
+    edited(
+        &text,
+        "user \"es_cluster\"\n",
+        "user \"es_cluster\"\nrepository \"backups\" folder=\"/mnt/backups\" keep=\"7d\"\n",
+    )
+}
+
+/// The outputs of `LIMITS`, from the life of one platform.
+async fn outputs(hosts: usize) -> BTreeMap<&'static str, String> {
+    let file = with_hosts(hosts);
+    let (mut logs, mut texts) = (LogPlatform::new(&file), BTreeMap::new());
+    let mut add_plan = |name, logs: &LogPlatform, inventory: &Inventory| {
+        assert_no_machine_talk(&logs.plan_text(inventory, Detail::Full));
+        texts.insert(name, logs.plan_text(inventory, Detail::Brief));
+    };
+    let empty = logs.observe().await;
+    add_plan("first-plan", &logs, &empty);
+    let first_run = logs.apply().await;
+    first_run.assert_done();
+    settle(&logs.cluster).await;
+
+    let well = logs.observe().await;
+    let dead = with_dead_host(well.clone());
+    let statuses = [("status", logs.status(&well).await), ("status-dead-host", logs.status(&dead).await)];
+    add_plan("plan-dead-host", &logs, &dead);
+    add_plan("wrong-password", &logs, &with_wrong_password(well));
+
+    logs.declare(&with_zones_metrics_and_backup(&file, hosts));
+    let inventory = without_repository(logs.observe().await);
+    add_plan("zones-metrics-backup", &logs, &inventory);
+
+    logs.declare(&edited(&file, "acls \"strict\"", "acls \"strict\"\nconfig { num.io.threads 4; }"));
+    let inventory = logs.observe().await;
+    add_plan("one-setting", &logs, &inventory);
+    let brokers = logs.platform.declared.values().filter(|instance| instance.id.role.as_str() == "kafka");
+    let bad = brokers.map(|broker| (broker.content_generation, GenerationFault::GivesUp)).collect();
+    logs.cluster.set_faults(Faults { bad, ..Faults::default() });
+    let failed = progress_text(&logs.apply().await).await;
+    let from_failure = failed.lines().skip_while(|line| !line.contains("FAILED")).map(|line| format!("{line}\n"));
+
+    texts.insert("failed-canary", Vec::from_iter(from_failure).concat());
+    texts.insert("first-run", texts["first-plan"].clone() + &progress_text(&first_run).await);
+    texts.extend(statuses.map(|(name, status)| (name, status.brief(false))));
+    texts.values().for_each(|text| assert_no_machine_talk(text));
+    texts
+}
+
+fn lines(text: &str) -> usize {
+    text.lines().count() + if text.contains("\nPlan: ") { BELOW_PLAN } else { 0 }
+}
+
+#[test]
+fn the_outputs_of_a_log_platform_are_short_on_three_hosts_and_on_ninety() {
+    let (few, many) = (paused(outputs(3)), paused(outputs(90)));
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/outputs");
+    let difference = |(name, text): (&&str, &String)| {
+        golden::difference(&folder.join(format!("{name}.txt")), &crate::scenarios::numbered(text, 12))
+    };
+    golden::assert_equal(&Vec::from_iter(few.iter().filter_map(difference)));
+    for (name, limit) in LIMITS {
+        let (few, many) = (&few[name], &many[name]);
+        println!("{name}: {} lines, and {} with 90 hosts", lines(few), lines(many));
+        assert!((1..=limit).contains(&lines(few)), "{few}");
+        assert!(lines(many) * 2 <= lines(few) * 3, "{few}\nand with 90 hosts:\n{many}");
+        assert!(
+            !["deletes", "NO RETURN", "lost run"].iter().any(|alarm| few.contains(alarm) || many.contains(alarm)),
+            "{few}"
+        );
+    }
+}
+
+#[test]
+fn the_second_try_of_a_first_install_deletes_nothing_and_calls_no_run_lost() {
+    paused(async {
+        let mut logs = LogPlatform::new(FILE);
+        logs.cluster.set_faults(Faults { unstartable: [id("opensearch", "node2")].into(), ..Faults::default() });
+        assert_eq!(logs.apply().await.exit_code(), 4);
+        let mut inventory = logs.observe().await;
+        let text = logs.plan_text(&inventory, Detail::Full);
+        assert!(text.contains("bootstrap scheduler") && !text.contains("deletes") && !text.contains("lost"), "{text}");
+
+        // After days of this state the indices may be old enough.
+        tokio::time::sleep(std::time::Duration::from_hours(48)).await;
+        inventory = logs.observe().await;
+        assert!(logs.plan_text(&inventory, Detail::Brief).contains("POINT OF NO RETURN: scheduler@node[1-3] deletes"));
+    });
+}
+
+#[test]
+fn a_job_that_can_delete_existing_data_is_a_point_of_no_return() {
+    paused(async {
+        let mut logs = LogPlatform::new(FILE);
+        logs.apply().await.assert_done();
+        logs.declare(&edited(FILE, "\"30d\"", "\"7d\""));
+        let inventory = logs.observe().await;
+        let text = logs.plan_text(&inventory, Detail::Brief);
+        assert!(text.contains("deletes the indices lines-*") && text.contains("keep \"30d\" -> \"7d\""), "{text}");
+
+        // The repository is registered already, or that is not known.
+        logs.declare(&with_zones_metrics_and_backup(FILE, 3));
+        for answer in [Ok(json!({})), Err("no answer".to_owned())] {
+            let mut inventory = logs.observe().await;
+            let settings = &mut inventory.services.get_mut(&search()).expect("a service").settings;
+            settings.insert(Name::new("repository").expect("a name"), answer);
+            assert!(logs.plan_text(&inventory, Detail::Brief).contains("deletes its snapshots"));
+        }
+    });
+}
+
+#[test]
+fn a_zone_with_only_shippers_has_no_verdict_and_a_target_limits_the_status() {
+    paused(async {
+        let file = edited(FILE, "hosts {", "hosts {\napp1 address=\"10.0.1.1\" number=9 zone=\"apps\"");
+        let file = (1..=3)
+            .fold(file, |text, n| edited(&text, &format!("number={n}\n"), &format!("number={n} zone=\"z{n}\"\n")));
+        let mut logs = LogPlatform::new(&edited(&file, "shipper on=\"node[1-3]\"", "shipper on=\"app1\""));
+        logs.apply().await.assert_done();
+        settle(&logs.cluster).await;
+        let inventory = logs.observe().await;
+        let text = logs.status(&inventory).await.brief(false);
+        assert!(
+            text.contains("zones z1, z2, z3: the platform would survive") && !text.contains("not survive"),
+            "{text}"
+        );
+
+        logs.cluster.kill(&id("indexer", "node2"));
+        let inventory = logs.observe().await;
+        let status = logs.status(&inventory).await;
+        assert!(
+            status.brief(false).ends_with("not serving: indexer@node2; next: `esplan logs indexer@node2 --errors`\n")
+        );
+        let of = |target: &str| {
+            let options = PlanOptions {
+                only: vec![Target::parse(target, &logs.platform).expect(target)],
+                ..PlanOptions::default()
+            };
+            status.clone().of_selection(&logs.platform, &inventory, &options, target)
+        };
+        let (brokers, neighbour) = (of("kafka"), of("indexer@node1"));
+        assert!(brokers.healthy && brokers.brief(false).ends_with("logs (kafka): everything is healthy\n"));
+        assert!(!brokers.json().contains("indexer"));
+        assert!(
+            !neighbour.healthy && !neighbour.text(false).contains("indexer@node3"),
+            "its service is judged as a whole"
+        );
+    });
+}

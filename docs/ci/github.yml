@@ -80,7 +80,7 @@ jobs:
         with:
           name: plan
       - name: apply
-        run: esapply plan.json --yes --format json --junit run.xml > events.jsonl
+        run: esapply plan.json --yes --format json --report run.xml > events.jsonl
       - name: verify
         run: esplan --detailed-exitcode
       - name: keep

@@ -39,7 +39,7 @@ apply:
   stage: apply
   needs: [plan]
   script:
-    - esapply plan.json --yes --format json --junit run.xml > events.jsonl
+    - esapply plan.json --yes --format json --report run.xml > events.jsonl
     - esplan --detailed-exitcode
   artifacts:
     when: always

@@ -172,7 +172,7 @@ impl ApplyCommand {
         self.show(&planned, provenance.as_ref().map(|(_, made)| made), terminal);
         // The test report of the run replaces that of the plan.
         plan::write_reports(&args.run.reports(), &planned, &RolePlaces::new())?;
-        let way_out = render::way_out(&planned.plan, &planned.report, "esplan");
+        let way_out = render::way_out(&planned.plan, &planned.report);
         if !has_steps(&planned.plan).map_err(|error| error.with_better_help(way_out))? {
             return failed_change::error(&planned.report).map_or(Ok(None), Err);
         }

@@ -14,8 +14,8 @@ use std::path::PathBuf;
 #[derive(Debug, Parser)]
 #[command(name = "esplan", version)]
 #[command(after_help = "\
-Exit codes: 0 nothing to do (or shown), 1 error, 2 there are changes or an instance is not ready (with
---detailed-exitcode), 3 a host or a setting could not be observed, 4 unhealthy (status), a gate does not hold (gates) or
+Exit codes: 0 nothing to do (or shown), 1 error, 2 there are changes or an instance is not ready (with \
+--detailed-exitcode), 3 a host or a setting could not be observed, 4 unhealthy (status), a gate does not hold (gates) or \
 only a failed change is left (with --detailed-exitcode), 7 refused by a safety rule.
 
 Examples:
@@ -174,8 +174,8 @@ pub enum EsplanCommand {
 #[derive(Debug, Parser)]
 #[command(name = "esapply", version)]
 #[command(after_help = "\
-Exit codes: 0 done or nothing to do, 1 error or not confirmed, 3 a host could not be observed, 4 a gate failed (stopped
-or rolled back) or a failed change is still held, 5 stale plan, 6 locked by another run, 7 refused by a safety rule,
+Exit codes: 0 done or nothing to do, 1 error or not confirmed, 3 a host could not be observed, 4 a gate failed (stopped \
+or rolled back) or a failed change is still held, 5 stale plan, 6 locked by another run, 7 refused by a safety rule, \
 130 interrupted.
 
 Examples:

@@ -2,7 +2,7 @@
 
 use super::world::LiveConnections;
 use crate::desired::{Description, Platform};
-use crate::diff::{self, Edits};
+use crate::diff::{self, AppliedDescription, LastApply};
 use crate::host::Masker;
 use crate::inventory::Inventory;
 use crate::model::Outline;
@@ -47,8 +47,19 @@ fn masked_outline(mut applied: Description, masker: &Masker) -> Option<Outline> 
     Outline::read(&applied.files, &applied.record.file)
 }
 
-/// The edits since the last apply; `None` if the files of that one are not known.
-pub(super) fn since_last_apply(platform: &Platform, inventory: &Inventory) -> Option<Edits> {
-    let (applied, declared) = (inventory.applied_files.as_ref()?, platform.description.as_deref()?);
-    Some(diff::edits(applied, &Outline::read(&declared.files, &declared.record.file)?))
+/// The last apply, if its files mean something else than the present ones. Without `connections` the inventory has them.
+pub(super) async fn last_apply(
+    platform: &Platform,
+    inventory: &Inventory,
+    connections: Option<&LiveConnections>,
+) -> Option<LastApply> {
+    let declared = platform.description.as_deref()?;
+    let last = inventory.last_applied().filter(|last| last.meaning != declared.record.meaning)?;
+    let before = match connections {
+        Some(connections) => read_applied(platform, inventory, connections).await,
+        None => inventory.applied_files.clone(),
+    };
+    let outlines = before.zip(Outline::read(&declared.files, &declared.record.file));
+    let edits = outlines.map(|(before, after)| diff::edits(&before, &after));
+    Some(LastApply { applied: AppliedDescription { by: last.by.clone(), at: last.at.clone() }, edits })
 }

@@ -13,7 +13,6 @@ use super::terminal::Terminal;
 use super::world::{LiveConnections, open_cache};
 use crate::check::check;
 use crate::desired::Platform;
-use crate::diff::Change;
 use crate::host::Connections as _;
 use crate::inventory::{ClaimCheck, Inventory};
 use crate::model::{Conflict, HostName, InstanceId, ModuleName};
@@ -68,17 +67,12 @@ pub(crate) async fn make(
     // A command such as a stop does not bring the declaration into effect.
     if options.request.is_none() {
         report.open_ports = platform.open_ports();
+        report.last_apply = edits::last_apply(&platform, &inventory, connections.as_ref()).await;
     }
     show_conflicts(&platform, &plan, terminal);
     refuse_broken(&plan, &platform, &inventory)?;
     if let Some(connections) = connections.as_ref().filter(|_| !plan.steps.is_empty()) {
         inventory.durations = past_durations::read(&platform, &inventory, connections).await;
-    }
-    if plan.changes.iter().any(|change| matches!(change, Change::Description { applied: Some(_), .. })) {
-        if let Some(connections) = &connections {
-            inventory.applied_files = edits::read_applied(&platform, &inventory, connections).await;
-        }
-        report.edits = edits::since_last_apply(&platform, &inventory);
     }
     Ok(Planned { platform, inventory, connections, plan, report })
 }

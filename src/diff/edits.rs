@@ -1,6 +1,26 @@
 //! What the operator has edited since the last apply, in the words of the cluster's file.
 
 use crate::model::{Outline, OutlineNode};
+use serde::{Deserialize, Serialize};
+
+/// The description that a host carries.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub struct AppliedDescription {
+    /// Who applied it.
+    pub by: String,
+    /// When.
+    pub at: String,
+}
+
+/// The last apply, whose files differ from the present ones.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct LastApply {
+    /// Its operator and time.
+    pub applied: AppliedDescription,
+    /// What was edited since; `None` if no host has delivered its files.
+    pub edits: Option<Edits>,
+}
 
 /// The differences between two outlines.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

@@ -20,7 +20,7 @@ mod unread;
 mod upgrade_rounds;
 
 pub use ca_rounds::{CaPhase, earlier_trusts};
-pub use edits::{Edit, Edits, edits};
+pub use edits::{AppliedDescription, Edit, Edits, LastApply, edits};
 pub use overridden::{Override, Protection, SourcePlace};
 pub(crate) use phased_change::{ran_with, recorded_phase};
 pub(crate) use settled::failed_setting_rules;
@@ -179,16 +179,6 @@ pub enum Change {
     Orphan { host: HostName, role: String, running: bool },
     /// Leftover data of an undeclared role.
     Kept { host: HostName, role: String },
-}
-
-/// The description that a host carries.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
-pub struct AppliedDescription {
-    /// Who applied it.
-    pub by: String,
-    /// When.
-    pub at: String,
 }
 
 /// Where a difference comes from.

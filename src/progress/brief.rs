@@ -2,7 +2,7 @@
 
 use super::failure_digest::digest;
 use super::lines::{self, about, short};
-use super::parts::{Part, Parts};
+use super::parts::{RunPart, RunParts};
 use super::reminder::Reminder;
 use crate::apply::{ApplyOutcome, Event, EventKind, EventSubject, FailureReport, RunEnd};
 use crate::inventory::printable;
@@ -18,7 +18,7 @@ const REASON: usize = 160;
 /// Chooses and folds the lines of one plan's run.
 #[derive(Debug)]
 pub struct BriefLines {
-    parts: Parts,
+    parts: RunParts,
     /// The instances that each step has picked last.
     batches: BTreeMap<StepId, PickedBatch>,
     /// By the part or the step that waits, and the gate.
@@ -43,7 +43,7 @@ impl BriefLines {
     /// For a run of this plan.
     pub fn new(plan: &Plan) -> Self {
         let (batches, waits, failures) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
-        Self { parts: Parts::of(plan), batches, waits, staging: None, failures }
+        Self { parts: RunParts::of(plan), batches, waits, staging: None, failures }
     }
 
     /// The lines of an event; most events have none.
@@ -51,7 +51,7 @@ impl BriefLines {
         let at = event.at;
         match &event.what {
             EventKind::StepBegan { step, .. } => {
-                if self.parts.begin(step, at).is_some_and(Part::is_staging) {
+                if self.parts.begin(step, at).is_some_and(RunPart::is_staging) {
                     self.staging.get_or_insert_with(|| Reminder::new(at));
                 }
                 Vec::new()
@@ -84,7 +84,7 @@ impl BriefLines {
     /// A line if the staging has gone on for long. It has no waits that would tell.
     pub(super) fn tick(&mut self, at: Duration) -> Option<String> {
         self.staging.as_mut()?.is_due(at).then_some(())?;
-        let Part { subject, steps, done, .. } = self.parts.staging()?;
+        let RunPart { subject, steps, done, .. } = self.parts.staging()?;
         Some(about(at, subject, &format!("staging goes on, {done} of {} done", count(*steps, "step"))))
     }
 

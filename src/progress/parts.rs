@@ -13,7 +13,7 @@ const NOTABLE_WAIT: Duration = Duration::from_secs(15);
 
 /// Steps that share a line.
 #[derive(Debug)]
-pub(super) struct Part {
+pub(super) struct RunPart {
     kind: PartKind,
     /// Its hosts, instances or service.
     pub(super) subject: String,
@@ -35,17 +35,17 @@ enum PartKind {
 
 /// The parts of a plan. A step that is in none has its own line.
 #[derive(Debug)]
-pub(super) struct Parts {
-    all: Vec<Part>,
+pub(super) struct RunParts {
+    all: Vec<RunPart>,
     by_step: BTreeMap<StepId, usize>,
 }
 
-impl Parts {
+impl RunParts {
     pub(super) fn of(plan: &Plan) -> Self {
         let (staged, others): (Vec<&Step>, Vec<&Step>) = plan.steps.iter().partition(|step| step.kind.stages());
         let mut parts = Self { all: Vec::new(), by_step: BTreeMap::new() };
         for steps in std::iter::once(staged.as_slice()).chain(others.chunk_by(|one, next| share_line(one, next))) {
-            let Some(part) = Part::of(steps) else { continue };
+            let Some(part) = RunPart::of(steps) else { continue };
             parts.by_step.extend(steps.iter().map(|step| (step.id.clone(), parts.all.len())));
             parts.all.push(part);
         }
@@ -56,23 +56,23 @@ impl Parts {
         self.by_step.get(step).copied()
     }
 
-    pub(super) fn get(&self, step: &StepId) -> Option<&Part> {
+    pub(super) fn get(&self, step: &StepId) -> Option<&RunPart> {
         self.all.get(self.index(step)?)
     }
 
-    pub(super) fn staging(&self) -> Option<&Part> {
+    pub(super) fn staging(&self) -> Option<&RunPart> {
         self.all.first().filter(|part| part.is_staging())
     }
 
     /// Notes that a step has begun, and returns its part.
-    pub(super) fn begin(&mut self, step: &StepId, at: Duration) -> Option<&Part> {
+    pub(super) fn begin(&mut self, step: &StepId, at: Duration) -> Option<&RunPart> {
         let part = self.all.get_mut(*self.by_step.get(step)?)?;
         part.began.get_or_insert(at);
         Some(part)
     }
 
     /// Notes that a step has ended. Returns its part if that was the last step of it.
-    pub(super) fn end(&mut self, step: &StepId) -> Option<&Part> {
+    pub(super) fn end(&mut self, step: &StepId) -> Option<&RunPart> {
         let part = self.all.get_mut(*self.by_step.get(step)?)?;
         part.done += 1;
         (part.done == part.steps).then_some(part)
@@ -94,7 +94,7 @@ fn share_line(one: &Step, next: &Step) -> bool {
     }
 }
 
-impl Part {
+impl RunPart {
     fn of(steps: &[&Step]) -> Option<Self> {
         let first = steps.first()?;
         let instances = || steps.iter().flat_map(|step| step.kind.instances());

@@ -67,7 +67,8 @@ pub(super) fn is_repeated_by(cause: &RootCause, message: &str) -> bool {
     !cause.gist().is_empty() && message.contains(cause.gist()) && is_about_its_subject(cause, message)
 }
 
-fn is_about_its_subject(cause: &RootCause, message: &str) -> bool {
+/// Whether a message names one of its hosts, or an instance of one of its roles.
+pub(super) fn is_about_its_subject(cause: &RootCause, message: &str) -> bool {
     match &cause.subject {
         CauseSubject::Unobserved(hosts) => names_in(message).any(|word| hosts.iter().any(|host| host.as_str() == word)),
         CauseSubject::Rejecting(instances) => instances.iter().any(|id| message.contains(&format!("{}@", id.role))),

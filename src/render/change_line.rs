@@ -187,7 +187,7 @@ pub(super) fn change_line<'a>(change: &Change, diffs: &Diffs<'a>) -> ChangeLine<
         }
         Change::NotHealthy { says, .. } => line('!', &format!("not healthy: {}", printable(says, LONGEST))),
         Change::UndoLeft { service, setting, value, on_trial, .. } => {
-            let value = values::in_words(value).unwrap_or_else(|| "its default".to_owned());
+            let value = values::written(value);
             let says = if *on_trial {
                 format!(
                     "an earlier run has not ended its trial of {setting} of {service}; the value before was {value}"
@@ -198,8 +198,8 @@ pub(super) fn change_line<'a>(change: &Change, diffs: &Diffs<'a>) -> ChangeLine<
             line('!', &says)
         }
         Change::Setting { setting, observed, repair, .. } => {
-            let repair = values::in_words(repair).unwrap_or_else(|| "its default".to_owned());
-            match values::in_words(observed) {
+            let repair = values::written(repair);
+            match values::observed(observed) {
                 Some(observed) => line('~', &format!("{setting}: {observed} -> {repair}")),
                 None => line('~', &format!("{setting}: is set to {repair}")),
             }

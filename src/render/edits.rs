@@ -3,10 +3,10 @@
 use super::style::{Tone, wrapped};
 use super::text_writer::{Detail, TextWriter};
 use super::{fold, words};
-use crate::diff::{Change, Edit};
+use crate::diff::{Edit, LastApply};
 use crate::inventory::printable;
 use crate::model::HostName;
-use crate::plan::{Plan, PlanReport};
+use crate::plan::PlanReport;
 use indexmap::IndexMap;
 use std::fmt::Write as _;
 
@@ -17,14 +17,10 @@ const LONGEST: usize = 300;
 const SHOWN: usize = 20;
 
 /// The edits under a heading; empty if the files are those of the last apply, or if there was none.
-pub(super) fn section(plan: &Plan, report: &PlanReport, writer: &TextWriter) -> String {
-    let applied = plan.changes.iter().filter_map(|change| match change {
-        Change::Description { applied, .. } => applied.as_ref(),
-        _ => None,
-    });
-    let Some(applied) = applied.max_by_key(|applied| &applied.at) else { return String::new() };
+pub(super) fn section(report: &PlanReport, writer: &TextWriter) -> String {
+    let Some(LastApply { applied, edits }) = &report.last_apply else { return String::new() };
     let since = format!("since {} applied at {}", printable(&applied.by, LONGEST), printable(&applied.at, LONGEST));
-    let Some(edits) = &report.edits else {
+    let Some(edits) = edits else {
         return format!("the files have changed {since}; the earlier ones could not be read\n");
     };
     let is_brief = writer.detail == Detail::Brief;

@@ -20,6 +20,9 @@ pub struct FaultStatus {
     /// What to do about it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub help: Option<String>,
+    /// Whether it could not be read.
+    #[serde(skip)]
+    pub(super) is_unread: bool,
 }
 
 /// The faults in the order of the module. A service that fails its gate may answer nothing, which its verdict says already.
@@ -31,7 +34,13 @@ pub(super) fn fault_statuses(module: &Module, observed: &ServiceObservation) -> 
             Err(why) if passes_gate => (why, true, None),
             Err(_) => return None,
         };
-        Some(FaultStatus { fault: rule.name.to_string(), healthy, says: printable(says, LONGEST), help })
+        Some(FaultStatus {
+            fault: rule.name.to_string(),
+            healthy,
+            says: printable(says, LONGEST),
+            help,
+            is_unread: observed.faults.get(&rule.name)?.is_err(),
+        })
     };
     module.faults.iter().filter_map(status).collect()
 }

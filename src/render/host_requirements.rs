@@ -25,7 +25,7 @@ pub(super) fn missing(rows: &[RequirementCheck], writer: &TextWriter) -> String 
         return String::new();
     }
     let passed = rows.len() - unmet().count();
-    format!("host requirements: {passed} met, and these others\n{}", table(unmet(), writer.style, writer.width))
+    format!("host requirements: {passed} met; others:\n{}", table(unmet(), writer.style, writer.width))
 }
 
 fn table<'a>(rows: impl Iterator<Item = &'a RequirementCheck>, style: Style, max_width: usize) -> String {

@@ -35,7 +35,7 @@ pub(super) fn markdown(shown: &ShownPlan<'_>) -> String {
     let ShownPlan { plan, report, .. } = *shown;
     let writer = TextWriter::new(&TextOptions { width: WIDTH, ..TextOptions::default() });
     let mut text = format!("### {}\n\n{}\n", escaped(&headline(plan)), verdict(plan));
-    let edits = super::edits::section(plan, report, &writer);
+    let edits = super::edits::section(report, &writer);
     if !edits.is_empty() {
         _ = write!(text, "\n{}", fenced("text", &edits, BLOCK));
     }

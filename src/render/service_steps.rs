@@ -105,7 +105,7 @@ fn set_setting<'a>(
         let note = "without a restart: the declared values take effect".to_owned();
         return StepGroup::without_instances(GroupKind::Setting, head, Some(service), note);
     }
-    let head = format!("set {setting} of {owner} to {}", values::in_words(value).as_deref().unwrap_or("its default"));
+    let head = format!("set {setting} of {owner} to {}", values::written(value));
     let note = match step.reason.first() {
         Some(Reason::UntilLeft) => "kept at this value until the removed instances are gone",
         Some(Reason::UntilRolled) => "it has this value now, and keeps it until all instances have restarted",

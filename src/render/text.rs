@@ -13,7 +13,7 @@ pub fn text(plan: &Plan, report: &PlanReport, options: &TextOptions) -> String {
     let title = wrapped(&headline(plan), 0, 4, writer.width);
     let mut sections = vec![
         format!("{}\n", writer.paint(Tone::Strong, &title)),
-        edits::section(plan, report, &writer),
+        edits::section(report, &writer),
         changes::section(plan, &writer),
         steps::section(plan, &writer),
         notes::section(plan, report, &writer),

@@ -19,6 +19,15 @@ pub(super) struct SimServices {
 }
 
 impl SimServices {
+    /// Such a setting is written before its own service starts.
+    fn is_kept_by_other_service(&self, service: &ServiceName, setting: &Name) -> bool {
+        let world = self.cluster.world();
+        let member = world.members.values().find(|member| member.service == *service);
+        member.is_some_and(|member| {
+            member.software.0.settled.iter().any(|rule| rule.setting == *setting && rule.before_start)
+        })
+    }
+
     /// An error when no member of the service is ready.
     fn answers(&self, service: &ServiceName) -> Result<(), String> {
         let mut world = self.cluster.world();
@@ -103,7 +112,9 @@ impl Services for SimServices {
 
     async fn write_setting(&self, service: &ServiceName, setting: &Name, value: &Value) -> Result<(), String> {
         let number = self.cluster.operation_begins().await;
-        self.answers(service)?;
+        if !self.is_kept_by_other_service(service, setting) {
+            self.answers(service)?;
+        }
         let takes = self.cluster.world().faults.write_takes;
         if !takes.is_zero() {
             tokio::time::sleep(takes).await;

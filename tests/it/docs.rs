@@ -286,12 +286,12 @@ fn the_plans_on_the_pages_are_real_ones() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let scenarios = fs::read_dir(root.join("fixtures/scenarios")).expect("the scenarios").flatten();
     let plans: Vec<String> =
-        scenarios.filter_map(|scenario| fs::read_to_string(scenario.path().join("plan.txt")).ok()).collect();
+        scenarios.filter_map(|scenario| fs::read_to_string(scenario.path().join("brief.txt")).ok()).collect();
     for page in ["docs/problems.md", "docs/recovery.md"] {
         let shown = blocks_in("text", &fs::read_to_string(root.join(page)).expect("a page"));
         assert!(!shown.is_empty(), "{page} shows no plan");
         for part in &shown {
-            assert!(plans.iter().any(|plan| plan.contains(part)), "{page}: no plan.txt of a scenario has:\n{part}");
+            assert!(plans.iter().any(|plan| plan.contains(part)), "{page}: no brief.txt of a scenario has:\n{part}");
         }
     }
 }

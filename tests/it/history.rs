@@ -221,7 +221,7 @@ fn the_forecast_comes_from_earlier_runs_and_is_no_part_of_the_plan() {
             &(header("esapply", "2026-01-31T12:00:00Z") + &actions + &outcome(9000, "done", 0, 3)),
         );
     }
-    let (text, json) = (plan(&[]), plan(&["--format", "json"]));
+    let (text, json) = (plan(&["-v"]), plan(&["--format", "json"]));
     assert!(text.contains("Time: at least ") && text.contains("    queue  "), "{text}");
     assert!(text.contains(" per instance, from 3 restarts"), "{text}");
     assert_eq!(json, before.1, "the plan is the same");

@@ -73,7 +73,7 @@ fn run(style: &str, columns: u16, rows: u16, resized: Option<(u16, u16)>) -> See
     while let Ok(bytes) = receiver.recv_timeout(deadline.saturating_duration_since(Instant::now())) {
         seen.take(&bytes);
         if let Some((columns, rows)) =
-            resized.filter(|_| String::from_utf8_lossy(&seen.raw).contains("canary restarted"))
+            resized.filter(|_| String::from_utf8_lossy(&seen.raw).contains("await healthy: done"))
         {
             tcsetwinsize(&seen.controller, size(columns, rows)).expect("resized");
             seen.screen.screen_mut().set_size(cells(rows), cells(columns));
@@ -120,7 +120,7 @@ fn spinner_lines(screen: &str) -> usize {
 fn a_run_on_a_terminal() {
     let style = match std::env::var("PROGRESS").as_deref() {
         Ok("quiet") => ProgressStyle::Quiet,
-        Ok("live") => ProgressStyle::Terminal,
+        Ok("live" | "verbose") => ProgressStyle::Terminal,
         _ => return,
     };
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().expect("a runtime");
@@ -160,8 +160,8 @@ async fn applied(cluster: &SimCluster, platform: &Platform, style: ProgressStyle
     let claim = Claim { who: "a test".into(), why: "esapply".into(), since: "now".into(), job: None };
     let options = ApplyOptions::new(claim, format!("{style:?}"), false);
     let (sender, receiver) = tokio::sync::mpsc::channel(1024);
-    let shown =
-        progress::run(receiver, style, out, None, Some(Eta::new(&plan, &durations)), Some(BriefLines::new(&plan)));
+    let brief = (std::env::var("PROGRESS").as_deref() != Ok("verbose")).then(|| BriefLines::new(&plan));
+    let shown = progress::run(receiver, style, out, None, Some(Eta::new(&plan, &durations)), brief);
     let done = apply::apply(&plan, platform, &inventory, cluster, options, sender, Cancel::new());
     let (_, outcome) = tokio::join!(shown, done);
     assert_eq!(outcome.exit_code(), 0, "{outcome:#?}");
@@ -201,7 +201,7 @@ fn a_small_terminal_is_never_filled_with_live_lines() {
 
 /// Lines of the old size may remain for a moment, but not at the end.
 fn resized_to(columns: u16, rows: u16) {
-    let seen = run("live", 90, 20, Some((columns, rows)));
+    let seen = run("verbose", 90, 20, Some((columns, rows)));
     let late: Vec<&String> = seen.screens.iter().skip(seen.screens.len() / 3).collect();
     assert!(late.iter().any(|screen| spinner_lines(screen) > 0), "{late:#?}");
     // A short line has shorter names, so that the awaited condition stays visible.

@@ -65,7 +65,9 @@ fn the_first_page_takes_a_new_user_to_a_running_platform_and_back() {
 
     // `docs::the_plan_of_the_first_page_is_a_real_one` compares the page with this plan.
     let plan = stdout.split("trial: ").find(|part| part.contains("3 to restart")).expect("the plan of the change");
-    let steps = plan.split("\n\n").find(|part| part.contains("1 canary")).expect("its steps");
+    // The heading of the edits has a time.
+    let (_, from_edits) = plan.split_once("Z\n").expect("its edits");
+    let steps = from_edits.split("\n\n").take(3).collect::<Vec<_>>().join("\n\n");
     let golden = root.join("fixtures/first-page.txt");
     if std::env::var_os("UPDATE").is_some() {
         fs::write(&golden, format!("{}\n", steps.trim_end())).expect("written");

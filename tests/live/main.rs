@@ -74,6 +74,7 @@ mod own_users;
 mod packages;
 mod page;
 mod pauses;
+mod pids;
 mod pipeline;
 mod platform;
 mod positions;

@@ -1,7 +1,7 @@
 //! What a plan leaves out or puts off, and why. It stands beside the plan and is no part of it.
 
 use crate::desired::OpenPort;
-use crate::diff::Edits;
+use crate::diff::LastApply;
 use crate::inventory::{Hold, RootCause};
 use crate::model::{HostName, InstanceId, ModuleName, Name, ServiceName};
 use crate::plan::{RequirementCheck, Warning};
@@ -28,9 +28,9 @@ pub struct PlanReport {
     /// The faults that leave a part of the platform unknown.
     #[serde(skip)]
     pub causes: Vec<RootCause>,
-    /// What the operator has edited since the last apply, if that is known. The command that shows the plan adds it.
+    /// The last apply, if the files were edited since. The command that shows the plan adds it.
     #[serde(skip)]
-    pub edits: Option<Edits>,
+    pub last_apply: Option<LastApply>,
 }
 
 impl Warning {

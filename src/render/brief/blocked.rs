@@ -13,23 +13,23 @@ use indexmap::IndexSet;
 /// `None` if no root cause refuses the plan.
 pub(super) fn text(shown: &ShownPlan<'_>, writer: &TextWriter) -> Option<String> {
     let ShownPlan { plan, report, platform, .. } = *shown;
-    let last_line = format!("{}: {}\n", plan.cluster, way_out(plan, report, "esplan")?);
+    let last_line = format!("{}: refused, because {}\n", plan.cluster, way_out(plan, report)?);
     let hosts = platform.hosts.keys().collect();
     let mut sections = vec![
         refusal_lines(&plan.refusals, &report.causes, &hosts, writer),
-        edits::section(plan, report, writer),
+        edits::section(report, writer),
         format!("{}\n{}", wrapped(&left_out(plan), 0, 4, writer.width), writer.paint(Tone::Bad, &last_line)),
     ];
     sections.retain(|section| !section.is_empty());
     Some(sections.join("\n"))
 }
 
-/// The root causes that refuse a plan, and what to do next with `command`; `None` if there are none.
-pub fn way_out(plan: &Plan, report: &PlanReport, command: &str) -> Option<String> {
+/// The root causes that refuse a plan, and what to do next; `None` if there are none.
+pub fn way_out(plan: &Plan, report: &PlanReport) -> Option<String> {
     let refuses = |cause: &&RootCause| plan.refusals.iter().any(|refusal| causes::leads_to(cause, refusal));
     let found: Vec<&RootCause> = report.causes.iter().filter(refuses).collect();
-    let (summary, next) = (causes::summary(&found), causes::next_command(&found, command));
-    (!found.is_empty()).then(|| format!("refused, because {summary}; {next}"))
+    let (summary, next) = (causes::summary(&found), causes::next_command(&found, "esplan"));
+    (!found.is_empty()).then(|| format!("{summary}; {next}"))
 }
 
 fn left_out(plan: &Plan) -> String {

@@ -133,7 +133,9 @@ fn differences(shown: &ShownPlan<'_>, additions: &Additions<'_>, writer: &TextWr
     let (mut lines, mut files) = (Vec::new(), Vec::new());
     for (changes, diffs) in std::iter::once((&plan.changes, &plan.diffs)).chain(later) {
         let diffs = change_line::diffs(diffs);
-        for change in changes.iter().filter(|change| !additions.covers(change) && !is_told_elsewhere(change)) {
+        for change in
+            changes.iter().filter(|change| !additions.covers(change) && !is_told_elsewhere(change, shown.report))
+        {
             match declared_file(change) {
                 Some((id, _)) if is_helper(id) => {}
                 None if matches!(change, Change::Software { instance, from: None, .. } if is_helper(instance)) => {}
@@ -150,10 +152,10 @@ fn differences(shown: &ShownPlan<'_>, additions: &Additions<'_>, writer: &TextWr
 }
 
 /// The edits stand for a changed description, and the steps for a setting of which no present value is known.
-fn is_told_elsewhere(change: &Change) -> bool {
+fn is_told_elsewhere(change: &Change, report: &PlanReport) -> bool {
     match change {
-        Change::Description { applied, .. } => applied.is_some(),
-        Change::Setting { observed, .. } => values::in_words(observed).is_none(),
+        Change::Description { applied: Some(_), .. } => report.last_apply.is_some(),
+        Change::Setting { observed, .. } => values::observed(observed).is_none(),
         _ => false,
     }
 }

@@ -26,7 +26,7 @@ pub(super) fn text(shown: &ShownPlan<'_>, options: &TextOptions) -> String {
     let title = wrapped(&headline(plan), 0, 4, writer.width);
     let mut sections = vec![
         format!("{}\n", writer.paint(Tone::Strong, &title)),
-        edits::section(plan, shown.report, &writer),
+        edits::section(shown.report, &writer),
         changes::section(shown, &writer),
         steps::section(shown, &writer),
         notes::section(shown, &writer),

@@ -30,6 +30,11 @@ pub(super) fn section(shown: &ShownPlan<'_>, writer: &TextWriter) -> String {
     groups.retain(|group| {
         !matches!(group.kind, GroupKind::Gate(_)) || group.service.is_none_or(|one| !rolled.contains(one))
     });
+    groups.retain(|group| {
+        !group.step.is_some_and(|step| {
+            step.reason == [Reason::Follows] && step.kind.rolls().first().is_some_and(Roll::only_waits)
+        })
+    });
     // The differences list new helpers, and their start disturbs nothing.
     groups.retain(|group| {
         let is_new = group.step.is_some_and(|step| step.reason == [Reason::New]);
@@ -140,7 +145,7 @@ fn order(groups: &[StepGroup<'_>], instances: usize) -> String {
     let taken: usize = groups.iter().map(|group| group.take).sum();
     let only = if taken < instances { format!("only {taken} of them, ") } else { String::new() };
     let parts: IndexSet<String> = groups.iter().map(part).collect();
-    let leader = if groups.iter().any(|group| group.leader_last) { ", the leader last" } else { "" };
+    let leader = if only.is_empty() && groups.iter().any(|group| group.leader_last) { ", the leader last" } else { "" };
     format!(": {only}{}{leader}", Vec::from_iter(parts).join(", then "))
 }
 

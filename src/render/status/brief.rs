@@ -81,7 +81,8 @@ impl Status {
     /// The lines of its module, its faults, certificates near their end, and drift.
     fn findings(&self, service: &ServiceStatus, style: Style) -> String {
         let lines = service.lines.iter().chain(&service.value_lines).filter(|line| !self.repeats_cause(line));
-        let faults = service.faults.iter().filter(|fault| !fault.healthy || !self.repeats_cause(&fault.says));
+        let is_explained = |says: &str| self.causes.iter().any(|cause| causes::is_about_its_subject(cause, says));
+        let faults = service.faults.iter().filter(|fault| !(fault.is_unread && is_explained(&fault.says)));
         let is_ending = |one: &&CertificateStatus| one.state != CertificateState::Valid;
         let ending: Vec<CertificateStatus> = service.certificates.iter().filter(is_ending).cloned().collect();
         let mut text = lines.fold(String::new(), |text, line| text + "  " + line + "\n");

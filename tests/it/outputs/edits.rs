@@ -15,7 +15,7 @@ fn between(before: &str, after: &str) -> Vec<String> {
 
 #[test]
 fn order_comments_and_quotes_are_no_edit() {
-    assert_eq!(between("roles { a on=x b=1; c; }", "// new\nroles { c; a b=1 on=\"x\"; /- d; }"), [""; 0]);
+    assert_eq!(between("roles { a on=x b=1; c; }", "// new\nroles { c; a b=1 on=\"x\"\n/- d\n}"), [""; 0]);
 }
 
 #[test]

@@ -5,7 +5,7 @@ use crate::platform::drive::{Applied, How, apply_with, observe};
 use es_cluster::cli::files::DiskFiles;
 use es_cluster::config::Files;
 use es_cluster::desired::{Description, DescriptionOrigin, Platform};
-use es_cluster::diff::edits;
+use es_cluster::diff::{AppliedDescription, LastApply, edits};
 use es_cluster::host::Connections as _;
 use es_cluster::inventory::{Durations, Inventory, zone_losses};
 use es_cluster::model::{Digest, Outline};
@@ -108,7 +108,10 @@ impl LogPlatform {
         let (plan, mut report) =
             plan(&PlanInput { platform: &self.platform, inventory, options: &PlanOptions::default() });
         report.open_ports = self.platform.open_ports();
-        report.edits = self.applied.as_ref().map(|applied| edits(&outline(applied), &outline(&self.file)));
+        report.last_apply = self.applied.as_ref().filter(|before| **before != self.file).map(|before| LastApply {
+            applied: AppliedDescription { by: "ops@laptop".to_owned(), at: "2026-01-01T00:00:00Z".to_owned() },
+            edits: Some(edits(&outline(before), &outline(&self.file))),
+        });
         (plan, report)
     }
 

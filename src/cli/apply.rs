@@ -8,7 +8,7 @@ use super::events;
 use super::exit::Exit;
 use super::failed_change;
 use super::flags::{CommandFlags, Destroy, Rollback, Targets};
-use super::format::PlainFormat;
+use super::format::{PlainFormat, ReportFile};
 use super::last_switched;
 use super::load;
 use super::plan;
@@ -23,7 +23,8 @@ use crate::apply::{ApplyOptions, ApplyOutcome, RunEnd, apply};
 use crate::pki::Signers;
 use crate::plan::{Outcome, Plan, Provenance, Request};
 use crate::progress;
-use crate::render::{self, RolePlaces};
+use crate::render::{self, Format, RolePlaces};
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -128,6 +129,11 @@ impl ApplyCommand {
                 "remove --observed; esapply observes the hosts itself",
             ));
         }
+        let is_saved_plan = |file: &Path| saved.as_ref().is_some_and(|saved| is_same_file(saved, file));
+        if let Some(report) = run.reports().iter().find(|report| is_saved_plan(&report.path)) {
+            let message = format!("the report {} would replace the saved plan", report.path.display());
+            return Err(CliError::with_help(message, "give the report another name"));
+        }
         let selects = run.canary_only || !purge.is_empty() || !plan.only.is_empty() || !plan.without.is_empty();
         if saved.is_some() && (selects || !plan.waive.is_empty()) {
             return Err(CliError::with_help(
@@ -143,13 +149,17 @@ impl ApplyCommand {
         // With --canary-only a second plan would choose a second canary.
         let only_once = self.args.saved.is_some() || self.args.run.canary_only;
         let mut plans_left = if only_once { 1 } else { MOST_PLANS };
-        let mut replanning = Replanning::default();
+        let (mut replanning, mut reports) = (Replanning::default(), self.args.run.reports());
         loop {
             plans_left -= 1;
-            let Some(outcome) = self.plan_and_apply(terminal).await.map_err(|error| replanning.amend(error))? else {
+            let Some(outcome) =
+                self.plan_and_apply(&reports, terminal).await.map_err(|error| replanning.amend(error))?
+            else {
                 return Ok(CommandEnd::NothingToDo(Exit::Done));
             };
             replanning.run_ended(&outcome, terminal);
+            // A later plan has only what is left, so the reports of the first one stay.
+            reports.retain(|report| report.format == Format::Junit);
             match &outcome.end {
                 RunEnd::Stale { why } if plans_left > 0 => terminal.complain(&format!("{why}: planning again\n")),
                 _ => return Ok(CommandEnd::Applied(exit_of(&outcome))),
@@ -158,7 +168,11 @@ impl ApplyCommand {
     }
 
     /// Makes or reads one plan, shows it, asks for confirmation, and applies it. `None` when there is nothing to do.
-    async fn plan_and_apply(&self, terminal: &Terminal) -> Result<Option<ApplyOutcome>, CliError> {
+    async fn plan_and_apply(
+        &self,
+        reports: &[ReportFile],
+        terminal: &Terminal,
+    ) -> Result<Option<ApplyOutcome>, CliError> {
         let args = &self.args;
         let saved = args.saved.as_deref().map(|path| saved::read(path).map(|saved| (path, saved))).transpose()?;
         let demands = self.demands(saved.as_ref().map(|(_, saved)| &saved.plan))?;
@@ -171,7 +185,7 @@ impl ApplyCommand {
         }
         self.show(&planned, provenance.as_ref().map(|(_, made)| made), terminal);
         // The test report of the run replaces that of the plan.
-        plan::write_reports(&args.run.reports(), &planned, &RolePlaces::new())?;
+        plan::write_reports(reports, &planned, &RolePlaces::new())?;
         let way_out = render::way_out(&planned.plan, &planned.report);
         if !has_steps(&planned.plan).map_err(|error| error.with_better_help(way_out))? {
             return failed_change::error(&planned.report).map_or(Ok(None), Err);
@@ -242,4 +256,8 @@ impl ApplyCommand {
         };
         self.view(planned, terminal).run(Some(eta), execute).await
     }
+}
+
+fn is_same_file(one: &Path, other: &Path) -> bool {
+    one.canonicalize().is_ok_and(|one| other.canonicalize().is_ok_and(|other| one == other))
 }

@@ -1,7 +1,7 @@
 //! Reads the files of the last apply from a host, to show what the operator has edited since.
 
 use super::world::LiveConnections;
-use crate::desired::{Description, Platform};
+use crate::desired::Platform;
 use crate::diff::{self, AppliedDescription, LastApply};
 use crate::host::Masker;
 use crate::inventory::Inventory;
@@ -29,22 +29,17 @@ pub(super) async fn read_applied(
         if let Ok(Some(applied)) = tokio::time::timeout(WITHIN, connections.description(host)).await
             && applied.record == *last
         {
-            return masked_outline(applied, &Masker::of(&platform.secrets));
+            return Outline::read(&applied.files, &last.file).map(|outline| masked(outline, platform));
         }
     }
     None
 }
 
 /// A value that is a secret now may have stood in the earlier files.
-fn masked_outline(mut applied: Description, masker: &Masker) -> Option<Outline> {
-    for bytes in applied.files.values_mut() {
-        let mut text = String::from_utf8_lossy(bytes).into_owned();
-        if masker.occurs_in(&text) {
-            masker.mask(&mut text);
-            *bytes = text.into_bytes();
-        }
-    }
-    Outline::read(&applied.files, &applied.record.file)
+fn masked(mut outline: Outline, platform: &Platform) -> Outline {
+    let masker = Masker::of(&platform.secrets);
+    outline.change_texts(&|text| masker.mask(text));
+    outline
 }
 
 /// The last apply, if its files mean something else than the present ones. Without `connections` the inventory has them.
@@ -57,7 +52,7 @@ pub(super) async fn last_apply(
     let last = inventory.last_applied().filter(|last| last.meaning != declared.record.meaning)?;
     let before = match connections {
         Some(connections) => read_applied(platform, inventory, connections).await,
-        None => inventory.applied_files.clone(),
+        None => inventory.applied_files.clone().map(|outline| masked(outline, platform)),
     };
     let outlines = before.zip(Outline::read(&declared.files, &declared.record.file));
     let edits = outlines.map(|(before, after)| diff::edits(&before, &after));

@@ -71,7 +71,9 @@ impl BriefLines {
             }
             EventKind::Waiting { step, what, says, waited, .. } => {
                 let key = (self.parts.index(step).ok_or_else(|| step.clone()), what.clone());
-                let began = at.saturating_sub(*waited);
+                // The steps of a large part begin in batches, and share their reminder.
+                let of_part = self.parts.get(step).filter(|part| part.steps > 1).and_then(|part| part.began);
+                let began = of_part.unwrap_or(at.saturating_sub(*waited));
                 let reminder = self.waits.entry(key).or_insert_with(|| Reminder::new(began));
                 if reminder.is_due_for(began, at, says) { lines::lines(event) } else { Vec::new() }
             }

@@ -21,7 +21,7 @@ pub(super) struct RunPart {
     pub(super) deed: String,
     pub(super) steps: usize,
     pub(super) done: usize,
-    began: Option<Duration>,
+    pub(super) began: Option<Duration>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

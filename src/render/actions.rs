@@ -59,7 +59,9 @@ pub fn verb(roll: &Roll) -> (&'static str, &'static str) {
     let reloads = roll.has(|action| matches!(action, Action::Reload | Action::ReloadTls { .. }));
     match (roll.stops(), roll.starts()) {
         _ if roll.removes() => ("remove", "removed"),
-        _ if roll.has(|action| matches!(action, Action::IfLeads)) => ("check the leader among", "checked"),
+        _ if roll.has(|action| matches!(action, Action::IfLeads)) => {
+            ("restart the leader among", "restarted if it led,")
+        }
         (true, true) => ("restart", "restarted"),
         (true, false) => ("stop", "stopped"),
         (false, true) => ("start", "started"),

@@ -9,6 +9,9 @@ use crate::plan::Refusal;
 /// Longest reason, in characters.
 const LONGEST: usize = 400;
 
+/// A command may have targets and options that the next one needs, too.
+pub(super) const SAME_COMMAND: &str = "the same command";
+
 /// Most hosts that a command names.
 const IN_COMMAND: usize = 4;
 
@@ -42,15 +45,15 @@ pub(super) fn summary(causes: &[&RootCause]) -> String {
     of_hosts.into_iter().chain(rejections).collect::<Vec<_>>().join("; ")
 }
 
-/// What to do next. `command` is one that takes `--without`.
+/// What to do next. `command` stands for one that takes `--without`: [`SAME_COMMAND`], or a name in backticks.
 pub(super) fn next_command(causes: &[&RootCause], command: &str) -> String {
     let hosts = unobserved(causes);
     let options: Vec<String> = hosts.iter().map(|host| format!("--without {host}")).collect();
     match hosts.len() {
-        0 => format!("correct that, then run `{command}`"),
-        1 => format!("bring it back, or run `{command} {}`", options.concat()),
-        2..=IN_COMMAND => format!("bring them back, or run `{command} {}`", options.join(" ")),
-        _ => format!("bring them back, or run `{command}` with `--without HOST` for each of them"),
+        0 => format!("correct that, then run {command}"),
+        1 => format!("bring it back, or run {command} with `{}`", options.concat()),
+        2..=IN_COMMAND => format!("bring them back, or run {command} with `{}`", options.join(" ")),
+        _ => format!("bring them back, or run {command} with `--without HOST` for each of them"),
     }
 }
 

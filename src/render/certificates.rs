@@ -73,7 +73,7 @@ pub struct CertificateStatus {
 impl CertificateStatus {
     /// Its end, as the first one of a platform.
     pub(super) fn first_end(&self) -> String {
-        format!("the first valid one expires on {}, in {}", utc_date(self.expires_at), time_left(self.seconds_left))
+        format!("the first one expires on {}, in {}", utc_date(self.expires_at), time_left(self.seconds_left))
     }
 }
 

@@ -22,7 +22,8 @@ pub(super) fn section(plan: &Plan, report: &PlanReport, writer: &TextWriter) -> 
         text.push_str(&labelled("warning:", Tone::Changed, &message, writer));
     }
     for refusal in &plan.refusals {
-        text.push_str(&refused(refusal, writer));
+        text.push_str(&refusal_line(refusal, writer));
+        text.extend(refusal.waived.is_none().then(|| help_line(refusal, writer)));
     }
     text
 }
@@ -58,13 +59,14 @@ pub(super) fn labelled(label: &str, tone: Tone, message: &str, writer: &TextWrit
     format!("{} {}\n", writer.paint(tone, label), wrapped(message, label.len() + 1, 4, writer.width))
 }
 
-pub(super) fn refused(refusal: &Refusal, writer: &TextWriter) -> String {
+/// A refusal with its name, and with the reason if it is waived.
+pub(super) fn refusal_line(refusal: &Refusal, writer: &TextWriter) -> String {
     let message = message(&refusal.message_with_place());
     if let Some(why) = &refusal.waived {
         let message = format!("{message} ({}); reason: {}", refusal.name, printable(why, LONGEST));
         return labelled("waived:", Tone::Changed, &message, writer);
     }
-    labelled("refused:", Tone::Bad, &format!("{message} ({})", refusal.name), writer) + &help_line(refusal, writer)
+    labelled("refused:", Tone::Bad, &format!("{message} ({})", refusal.name), writer)
 }
 
 /// The way out of a refusal, with its waiver.

@@ -216,8 +216,9 @@ impl SimWorld {
 
     /// Instances that serve: up, and with a majority of the voters when the service has voters.
     pub(crate) fn ready(&self) -> BTreeSet<InstanceId> {
+        let oldest = self.oldest_unpinned_software();
         let up: BTreeSet<&InstanceId> =
-            self.members.keys().filter(|id| self.is_up(id) && self.is_compatible(id)).collect();
+            self.members.keys().filter(|id| self.is_up(id) && self.is_compatible(id, &oldest)).collect();
         let mut incomplete = self.without_majority(&up);
         if self.behaviour.serves_with_all_roles {
             let roles_up: BTreeSet<_> = up.iter().map(|id| &id.role).collect();
@@ -327,13 +328,23 @@ impl SimWorld {
     }
 
     /// Whether an instance can work with the others: one of a newer version has to be pinned while older ones run.
-    fn is_compatible(&self, id: &InstanceId) -> bool {
-        let Some(member) = self.members.get(id).filter(|member| member.phased) else { return true };
-        let pinned = |generation: &Generation| generation.files.keys().any(|path| path.starts_with("phase-"));
-        let Some(own) = self.runs(id).filter(|own| !pinned(own)) else { return true };
-        let mates = self.members.iter().filter(|(_, mate)| mate.service == member.service);
-        let older = |other: &Generation| !pinned(other) && other.software.first() < own.software.first();
-        !mates.filter_map(|(mate, _)| self.runs(mate)).any(older)
+    fn is_compatible(&self, id: &InstanceId, oldest: &BTreeMap<&ServiceName, Option<&String>>) -> bool {
+        self.unpinned_software(id).is_none_or(|(service, own)| oldest.get(service).is_none_or(|oldest| own <= *oldest))
+    }
+
+    /// For each service with phases, the oldest software that runs without a pin.
+    fn oldest_unpinned_software(&self) -> BTreeMap<&ServiceName, Option<&String>> {
+        let mut oldest = BTreeMap::new();
+        for (service, software) in self.members.keys().filter_map(|id| self.unpinned_software(id)) {
+            oldest.entry(service).and_modify(|known| *known = software.min(*known)).or_insert(software);
+        }
+        oldest
+    }
+
+    fn unpinned_software(&self, id: &InstanceId) -> Option<(&ServiceName, Option<&String>)> {
+        let member = self.members.get(id).filter(|member| member.phased)?;
+        let running = self.runs(id).filter(|own| !own.files.keys().any(|path| path.starts_with("phase-")))?;
+        Some((&member.service, running.software.first()))
     }
 
     /// An error when another instance of the service has not been serving for long enough.

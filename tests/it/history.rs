@@ -232,7 +232,7 @@ fn the_forecast_comes_from_earlier_runs_and_is_no_part_of_the_plan() {
     for number in 1..=3 {
         fs::remove_dir_all(sandbox.prefix(number).join("log")).expect("removed");
     }
-    assert_eq!(plan(&["--observed", "snapshot.json"]), text);
+    assert_eq!(plan(&["--observed", "snapshot.json", "-v"]), text);
     assert_eq!(plan(&["--observed", "snapshot.json", "--format", "json"]), json);
     assert!(plan(&["--format", "markdown"]).contains("\n_Time: unknown"));
 }

@@ -51,6 +51,16 @@ impl Outline {
         let others = files.iter().filter(|(path, _)| tree.texts.iter().all(|(read, _)| read != *path));
         Some(Self { sections, other_files: others.map(|(path, bytes)| (path.clone(), Digest::of(bytes))).collect() })
     }
+
+    /// Changes each name and value, such as to mask secrets.
+    pub fn change_texts(&mut self, change: &dyn Fn(&mut String)) {
+        let mut nodes: Vec<&mut OutlineNode> = self.sections.iter_mut().collect();
+        while let Some(OutlineNode { name, arguments, properties, children }) = nodes.pop() {
+            let of_properties = properties.iter_mut().flat_map(|(name, value)| [name, value]);
+            arguments.iter_mut().chain(of_properties).chain([name]).for_each(change);
+            nodes.extend(children);
+        }
+    }
 }
 
 impl OutlineNode {

@@ -111,7 +111,7 @@ node! {
         says: Template = prop("says", template(&[])).needed(),
         /// The job's file that has the limit.
         file: String = prop("file", text()).needed(),
-        /// Whether such data may exist, over `observed`: the settings of the role's service by name. It holds if one that it
+        /// For a new job: whether such data may exist, over `observed`: the settings of the role's service by name. It holds if one that it
         /// needs was not read.
         may_exist: Option<Expr> = prop("if", expr(&["observed"])).optional("always"),
     }

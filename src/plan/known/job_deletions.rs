@@ -4,8 +4,9 @@
 use super::Known;
 use super::consequences::has_run;
 use super::facts::Facts;
-use crate::desired::{DesiredFile, JobDeletion};
-use crate::inventory::printable;
+use crate::certificates::utc_date;
+use crate::desired::{DescriptionRecord, DesiredFile, JobDeletion};
+use crate::inventory::{InstanceObservation, printable};
 use crate::model::InstanceId;
 use crate::plan::Deletion;
 use serde::Deserialize;
@@ -17,8 +18,8 @@ const RECORD: &str = "/job.json";
 /// Longest text of a host, in characters.
 const LONGEST: usize = 100;
 
-/// Seconds for which a platform counts as new.
-const FIRST_DAY: u64 = 24 * 3600;
+/// In seconds.
+const DAY: u64 = 24 * 3600;
 
 /// The part of `job.json` that matters here.
 #[derive(Debug, Deserialize)]
@@ -56,26 +57,25 @@ pub(in crate::plan) fn find(known: &Known<'_>) -> BTreeMap<InstanceId, Vec<Delet
     schedulers.iter().filter(is_switched).map(of_instance).collect()
 }
 
-/// Whether nothing has run yet, or the first run has failed before a scheduler worked. A platform that has run for long
-/// in that state, or has services from elsewhere, may have old data.
+/// Whether nothing has run yet, or the first run has failed before a scheduler worked. A platform that has been in that state
+/// for more than a day, or has services from elsewhere, may have old data.
 fn is_first_install(known: &Known<'_>, schedulers: &[&Facts<'_>]) -> bool {
     let (platform, inventory) = (known.input.platform, known.input.inventory);
+    // In both forms the order of the texts is that of the times.
+    let a_day_ago = inventory.observed_at.map(|now| utc_date(now.saturating_sub(DAY)));
+    let is_recent =
+        |record: &&DescriptionRecord| a_day_ago.as_ref().is_some_and(|then| record.at.replace('T', " ") > *then);
+    let first = inventory.last_applied().filter(|record| record.number == 1).filter(is_recent);
+    let has_worked = |seen: &InstanceObservation| seen.current.is_some() && (!seen.on_trial || seen.previous.is_some());
     let is_unfinished = |facts: &&Facts<'_>| {
-        let first = inventory.last_applied().filter(|record| record.number == 1);
-        let has_worked =
-            facts.observed.is_some_and(|seen| seen.current.is_some() && (!seen.on_trial || seen.previous.is_some()));
-        !has_worked && first.is_some_and(|record| record.lists(facts.id(), &facts.declared.service))
+        !facts.observed.is_some_and(has_worked)
+            && first.is_some_and(|record| record.lists(facts.id(), &facts.declared.service))
     };
-    let is_young = |facts: &Facts<'_>| {
-        facts.declared.adopts.is_none() && facts.running().is_none_or(|running| running.uptime < FIRST_DAY)
-    };
-    !known.instances.values().any(has_run)
-        || (schedulers.iter().all(is_unfinished)
-            && known.instances.values().all(is_young)
-            && platform.external.is_empty())
+    let is_all_ours = platform.external.is_empty() && platform.declared.values().all(|one| one.adopts.is_none());
+    !known.instances.values().any(has_run) || (is_all_ours && schedulers.iter().all(is_unfinished))
 }
 
-/// Whether the data may exist, by the condition of the job's module. Yes if that can't be evaluated.
+/// Whether the data of a new job may exist, by the condition of the job's module. Yes if that can't be evaluated.
 fn may_exist(known: &Known<'_>, job: &RecordedJob, limit: &JobDeletion) -> bool {
     let platform = known.input.platform;
     let holds = || {
@@ -116,7 +116,13 @@ fn of_job(known: &Known<'_>, facts: &Facts<'_>, record: &DesiredFile, earlier: O
         );
         Some(Deletion { rule: format!("{role}/{job}"), instance: Some(facts.id().clone()), what, amount: None })
     };
-    declared.deletes.iter().flatten().filter(|limit| may_exist(known, &declared, limit)).filter_map(deletion).collect()
+    declared
+        .deletes
+        .iter()
+        .flatten()
+        .filter(|limit| earlier.is_some() || may_exist(known, &declared, limit))
+        .filter_map(deletion)
+        .collect()
 }
 
 /// The record in the current generation. A host sends its text only where it is not the declared one.

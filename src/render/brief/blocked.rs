@@ -28,7 +28,7 @@ pub(super) fn text(shown: &ShownPlan<'_>, writer: &TextWriter) -> Option<String>
 pub fn way_out(plan: &Plan, report: &PlanReport) -> Option<String> {
     let refuses = |cause: &&RootCause| plan.refusals.iter().any(|refusal| causes::leads_to(cause, refusal));
     let found: Vec<&RootCause> = report.causes.iter().filter(refuses).collect();
-    let (summary, next) = (causes::summary(&found), causes::next_command(&found, "esplan"));
+    let (summary, next) = (causes::summary(&found), causes::next_command(&found, causes::SAME_COMMAND));
     (!found.is_empty()).then(|| format!("{summary}; {next}"))
 }
 

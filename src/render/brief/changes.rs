@@ -1,7 +1,7 @@
 //! The differences in the short form: one line for all hosts or instances that have the same.
 
 use crate::desired::Platform;
-use crate::diff::{CertificateFlaw, Change, Origin, SupervisorChange};
+use crate::diff::{CertificateFlaw, Change, Edits, Origin, SupervisorChange};
 use crate::inventory::{printable, visible};
 use crate::model::{HostName, InstanceId, ServiceName};
 use crate::plan::{Plan, PlanReport};
@@ -154,7 +154,9 @@ fn differences(shown: &ShownPlan<'_>, additions: &Additions<'_>, writer: &TextWr
 /// The edits stand for a changed description, and the steps for a setting of which no present value is known.
 fn is_told_elsewhere(change: &Change, report: &PlanReport) -> bool {
     match change {
-        Change::Description { applied: Some(_), .. } => report.last_apply.is_some(),
+        Change::Description { applied: Some(_), .. } => {
+            report.last_apply.as_ref().is_some_and(|last| last.edits != Some(Edits::default()))
+        }
         Change::Setting { observed, .. } => values::observed(observed).is_none(),
         _ => false,
     }

@@ -44,5 +44,5 @@ fn verdict(plan: &Plan, writer: &TextWriter) -> String {
     }
     let names: IndexSet<&str> = plan.standing_refusals().map(|refusal| refusal.name.as_str()).collect();
     let refused = writer.paint(Tone::Bad, &format!("refused ({})", Vec::from_iter(names).join(", ")));
-    format!("{}; {refused}: follow the help above, then run `esplan`", effects(plan))
+    format!("{}; {refused}: follow the help above, then run the same command", effects(plan))
 }

@@ -3,7 +3,7 @@
 use crate::inventory::RootCause;
 use crate::model::HostName;
 use crate::plan::{Refusal, RequirementCheck, Warning};
-use crate::render::notes::{help_line, labelled, message, refused, sentences};
+use crate::render::notes::{help_line, labelled, message, refusal_line, sentences};
 use crate::render::style::Tone;
 use crate::render::text_writer::TextWriter;
 use crate::render::{ShownPlan, alike, causes, host_requirements, words};
@@ -68,8 +68,12 @@ pub(in crate::render) fn refusal_lines(
         let Some(&first) = refusals.first() else { continue };
         let messages = refusals.iter().map(|one| ((&one.help, &one.at), message(&one.message)));
         let folded = alike::by_host(messages, hosts);
-        for ((help, at), message) in folded.iter().take(OF_ONE_NAME).cloned() {
-            text.push_str(&refused(&Refusal { message, help: help.clone(), at: at.clone(), ..first.clone() }, writer));
+        let shown: Vec<Refusal> = (folded.iter().take(OF_ONE_NAME).cloned())
+            .map(|((help, at), message)| Refusal { message, help: help.clone(), at: at.clone(), ..first.clone() })
+            .collect();
+        for with_same_help in shown.chunk_by(|one, next| one.help == next.help) {
+            text.extend(with_same_help.iter().map(|refusal| refusal_line(refusal, writer)));
+            text.extend(with_same_help.first().filter(|one| one.waived.is_none()).map(|one| help_line(one, writer)));
         }
         text.push_str(&more(folded.len().saturating_sub(OF_ONE_NAME), "more refusal", name));
     }

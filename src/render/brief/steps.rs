@@ -1,9 +1,9 @@
-//! The steps in the short form. The canary and the rest of a role are one entry, and so are the settings of a service. The
+//! The steps in the short form. The canary and the rest of a role are one entry, and so are settings that get one value. The
 //! usual actions and gates are left out.
 
 use super::reasons::reason;
 use crate::inventory::printable;
-use crate::model::{InstanceId, ServiceName};
+use crate::model::{InstanceId, Name, ServiceName};
 use crate::plan::{Action, Reason, Roll, Step, StepKind, Wave};
 use crate::render::actions::verb;
 use crate::render::step_group::{GroupKind, Pace, StepGroup};
@@ -11,10 +11,13 @@ use crate::render::step_groups::step_groups;
 use crate::render::steps::details;
 use crate::render::style::{Tone, wrapped};
 use crate::render::text_writer::TextWriter;
-use crate::render::{ShownPlan, fold, words};
-use indexmap::IndexSet;
+use crate::render::{ShownPlan, fold, values, words};
+use indexmap::{IndexMap, IndexSet};
+use serde_json::Value;
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
+
+const ONE_BY_ONE: &str = "one after the other";
 
 /// A numbered line, and the lines below it.
 struct BriefStep {
@@ -67,7 +70,7 @@ fn belong_together(one: &StepGroup<'_>, next: &StepGroup<'_>) -> bool {
         && role(one) == role(next)
         && usual_verb(one).is_some()
         && usual_verb(one) == usual_verb(next);
-    let are_settings = plain_setting(one).is_some() && plain_setting(next).is_some();
+    let are_settings = plain_setting(one).zip(plain_setting(next)).is_some_and(|(one, next)| one.1 == next.1);
     one.service == next.service && one.phase == next.phase && (are_rolls || are_settings)
 }
 
@@ -80,18 +83,30 @@ fn brief_step(groups: &[StepGroup<'_>], shown: &ShownPlan<'_>) -> Option<BriefSt
         // A helper follows the roles that change with it.
         let follows =
             instances.iter().all(|id| is_helper(id)) && shown.plan.rolls().any(|(_, roll)| !is_helper(&roll.instance));
-        let steps =
-            groups.iter().filter_map(|group| group.step).filter(|step| step.reason != [Reason::New] && !follows);
-        let reasons: IndexSet<String> = steps.filter_map(|step| reason(step, shown)).collect();
+        let mut by_reason: IndexMap<String, Vec<&InstanceId>> = IndexMap::new();
+        for group in groups.iter().filter(|_| !follows) {
+            let why = group.step.filter(|step| step.reason != [Reason::New]).and_then(|step| reason(step, shown));
+            if let Some(why) = why {
+                by_reason.entry(why).or_default().extend(&group.instances);
+            }
+        }
+        let with_owners = |(why, ids): (&String, &Vec<&InstanceId>)| {
+            if by_reason.len() == 1 { why.clone() } else { format!("{}: {why}", fold::instances(ids.iter().copied())) }
+        };
         let head =
             format!("{verb} {}{}{phase}", fold::instances(instances.iter().copied()), order(groups, instances.len()));
-        return Some(BriefStep { head, details: Vec::from_iter(reasons) });
+        return Some(BriefStep { head, details: by_reason.iter().map(with_owners).collect() });
     }
     if groups.len() > 1 {
-        let names: IndexSet<String> = groups.iter().filter_map(plain_setting).collect();
+        let names: IndexSet<String> =
+            groups.iter().filter_map(plain_setting).map(|(name, _)| name.to_string()).collect();
         let owners: Vec<&InstanceId> = groups.iter().filter_map(owner_of_setting).collect();
         let owner = if owners.len() == groups.len() { fold::instances(owners) } else { first.service?.to_string() };
-        let head = format!("set {} of {owner}{phase}", words::and(&Vec::from_iter(names)));
+        let head = format!(
+            "set {} of {owner} to {}{phase}",
+            words::and(&Vec::from_iter(names)),
+            values::written(plain_setting(first)?.1)
+        );
         return Some(BriefStep { head, details: Vec::new() });
     }
     let details = if plain_setting(first).is_some() { Vec::new() } else { details(first) };
@@ -117,10 +132,10 @@ fn usual_verb(group: &StepGroup<'_>) -> Option<&'static str> {
     (!roll.has(is_unusual)).then(|| verb(roll).0)
 }
 
-/// The name of a setting that simply gets its declared value.
-fn plain_setting(group: &StepGroup<'_>) -> Option<String> {
-    let Step { kind: StepKind::Repair { setting, .. }, reason, deletes, .. } = group.step? else { return None };
-    (deletes.is_empty() && !reason.contains(&Reason::Overrides)).then(|| setting.to_string())
+/// The name and the new value of a setting whose write neither deletes data nor removes an override.
+fn plain_setting<'a>(group: &StepGroup<'a>) -> Option<(&'a Name, &'a Value)> {
+    let Step { kind: StepKind::Repair { setting, value, .. }, reason, deletes, .. } = group.step? else { return None };
+    (deletes.is_empty() && !reason.contains(&Reason::Overrides)).then_some((setting, value))
 }
 
 fn owner_of_setting<'a>(group: &StepGroup<'a>) -> Option<&'a InstanceId> {
@@ -129,11 +144,13 @@ fn owner_of_setting<'a>(group: &StepGroup<'a>) -> Option<&'a InstanceId> {
 
 /// `: a canary, then one after the other, the leader last`.
 fn order(groups: &[StepGroup<'_>], instances: usize) -> String {
+    let rest = groups.iter().filter(|group| group.kind != GroupKind::Roll(Some(Wave::Canary)));
+    let is_one_more = rest.map(|group| group.take).sum::<usize>() == 1;
     let part = |group: &StepGroup<'_>| match (group.kind, group.pace) {
         (GroupKind::Roll(Some(Wave::Canary)), _) if group.take == 1 => "a canary".to_owned(),
         (GroupKind::Roll(Some(Wave::Canary)), _) => format!("{} canaries", group.take),
-        _ if group.take == 1 => "one more".to_owned(),
-        (_, Pace::One) => "one after the other".to_owned(),
+        _ if is_one_more => "one more".to_owned(),
+        (_, Pace::One) => ONE_BY_ONE.to_owned(),
         (_, Pace::Some(budget)) => format!("{budget} at a time"),
         (_, Pace::Waves(waves)) if group.zones.is_empty() => words::count(waves, "wave"),
         (_, Pace::Waves(waves)) => format!("zone by zone in {}", words::count(waves, "wave")),
@@ -144,9 +161,10 @@ fn order(groups: &[StepGroup<'_>], instances: usize) -> String {
     }
     let taken: usize = groups.iter().map(|group| group.take).sum();
     let only = if taken < instances { format!("only {taken} of them, ") } else { String::new() };
-    let parts: IndexSet<String> = groups.iter().map(part).collect();
+    let mut parts: Vec<String> = groups.iter().map(part).collect();
+    parts.dedup_by(|next, one| next == ONE_BY_ONE && one == ONE_BY_ONE);
     let leader = if only.is_empty() && groups.iter().any(|group| group.leader_last) { ", the leader last" } else { "" };
-    format!(": {only}{}{leader}", Vec::from_iter(parts).join(", then "))
+    format!(": {only}{}{leader}", parts.join(", then "))
 }
 
 fn points_of_no_return(groups: &[StepGroup<'_>]) -> Vec<String> {

@@ -75,14 +75,14 @@ impl Gates {
         if !passing.is_empty() {
             let names: Vec<&str> = passing.iter().map(|service| service.service.as_str()).collect();
             let names = writer.paint(Tone::Strong, &names.join(", "));
-            _ = writeln!(services, "{names}: {}", writer.paint(Tone::Added, "would let a rollout pass"));
+            _ = writeln!(services, "{names}: {}", writer.paint(Tone::Added, "all gates hold"));
         }
         let refuses = |cause: &&RootCause| self.refusals.iter().any(|refusal| causes::leads_to(cause, refusal));
         let refusing: Vec<&RootCause> = found.iter().filter(refuses).collect();
         let verdict = if refusing.is_empty() {
             self.verdict()
         } else {
-            let (summary, next) = (causes::summary(&refusing), causes::next_command(&refusing, "esplan gates"));
+            let (summary, next) = (causes::summary(&refusing), causes::next_command(&refusing, causes::SAME_COMMAND));
             format!("a rollout would not pass now, because {summary}; {next}")
         };
         let mut sections = vec![

@@ -7,7 +7,7 @@ use crate::render::certificates::{self, CertificateState, CertificateStatus};
 use crate::render::change_groups::without;
 use crate::render::failed_changes::FailedChange;
 use crate::render::style::{Style, Tone};
-use crate::render::{ZoneStatus, causes, fold, words};
+use crate::render::{DiskStatus, ZoneStatus, causes, fold, words};
 use indexmap::IndexMap;
 use std::fmt::Write as _;
 use std::time::Duration;
@@ -55,20 +55,21 @@ impl Status {
     /// Helpers of which there is nothing to tell share a line with those of the same verdict.
     fn service_lines(&self, style: Style) -> String {
         let mut text = String::new();
-        let mut helpers: IndexMap<String, Vec<&str>> = IndexMap::new();
+        let mut helpers: IndexMap<String, Vec<String>> = IndexMap::new();
         for service in &self.services {
             let verdict = self.verdict(service, style);
             let findings = self.findings(service, style);
             let is_unremarkable = |one: &InstanceStatus| one.is_unremarkable() || self.is_hidden(&one.instance);
             if service.is_helper && findings.is_empty() && service.instances.iter().all(is_unremarkable) {
-                helpers.entry(verdict).or_default().push(&service.service);
+                helpers.entry(verdict).or_default().push(service.service.clone());
             } else {
                 let name = style.paint(Tone::Strong, &service.service);
                 _ = write!(text, "{name}: {verdict}\n{findings}{}", self.rows(service, style));
             }
         }
         for (verdict, names) in helpers {
-            _ = writeln!(text, "{} ({}): {verdict}", style.paint(Tone::Strong, "helpers"), names.join(", "));
+            let (label, each) = if names.len() == 1 { ("helper", "") } else { ("helpers", ", each") };
+            _ = writeln!(text, "{} {}{each}: {verdict}", style.paint(Tone::Strong, label), words::and(&names));
         }
         text
     }
@@ -115,11 +116,11 @@ impl Status {
             self.causes.iter().any(is_unobserved) || self.repeats_cause(note)
         };
         let mut text: String = self.heartbeats.iter().map(|heartbeats| heartbeats.brief(style, is_explained)).collect();
-        let valid = self.services.iter().flat_map(|service| &service.certificates);
-        let first = valid.filter(|one| one.state == CertificateState::Valid).min_by_key(|one| one.expires_at);
-        text.extend(
-            first.map(|first| format!("{}: {}\n", style.paint(Tone::Strong, "certificates"), first.first_end())),
-        );
+        let all = self.services.iter().flat_map(|service| &service.certificates);
+        let are_valid = all.clone().all(|one| one.state == CertificateState::Valid);
+        let label = if are_valid { "certificates" } else { "other certificates" };
+        let first = all.filter(|one| one.state == CertificateState::Valid).min_by_key(|one| one.expires_at);
+        text.extend(first.map(|first| format!("{}: {}\n", style.paint(Tone::Strong, label), first.first_end())));
         text.push_str(&ZoneStatus::brief(&self.zones, !self.causes.is_empty(), style));
         for job in self.bad_jobs.iter().filter(|job| !self.repeats_cause(&job.verdict)) {
             _ = writeln!(text, "job {}: {}", style.paint(Tone::Strong, &job.job), style.paint(Tone::Bad, &job.verdict));
@@ -134,12 +135,11 @@ impl Status {
     fn cause_and_next_command(&self) -> String {
         let broken: Vec<&InstanceStatus> =
             self.instances().filter(|one| !one.healthy && !self.is_hidden(&one.instance)).collect();
-        let not_serving = (!broken.is_empty())
-            .then(|| format!("; not serving: {}", fold::instances(broken.iter().map(|one| &one.instance))))
-            .unwrap_or_default();
+        let names = fold::instances(broken.iter().map(|one| &one.instance));
+        let not_serving = if broken.is_empty() { String::new() } else { format!("; not serving: {names}") };
         if !self.causes.is_empty() {
             let found: Vec<&RootCause> = self.causes.iter().collect();
-            let (summary, next) = (causes::summary(&found), causes::next_command(&found, "esplan"));
+            let (summary, next) = (causes::summary(&found), causes::next_command(&found, "`esplan`"));
             return format!("not healthy, because {summary}{not_serving}; {next}");
         }
         let unhealthy = self.services.iter().find(|service| !service.healthy);
@@ -156,7 +156,7 @@ impl Status {
 
 impl InstanceStatus {
     fn is_unremarkable(&self) -> bool {
-        self.healthy && self.note.is_empty() && self.disks.iter().all(|disk| disk.has_room())
+        self.healthy && self.note.is_empty() && self.disks.iter().all(DiskStatus::has_room)
     }
 
     /// Its note, and its disks that are nearly full or unknown.

@@ -8,8 +8,8 @@ use crate::plan::{PlanOptions, Target};
 use std::collections::BTreeSet;
 
 impl Status {
-    /// Keeps the selected instances and their services. A service is still judged as a whole, with all of its hosts. `words`
-    /// name the selection in the last line.
+    /// Keeps the selected instances and their services. A service is still judged as a whole, so its instances that do not
+    /// serve stay, too. `words` name the selection in the last line.
     pub fn of_selection(
         mut self,
         platform: &Platform,
@@ -24,7 +24,9 @@ impl Status {
         self.services.retain(|service| service.instances.iter().any(|one| is_selected(&one.instance)));
         let members: Vec<_> =
             self.services.iter().flat_map(|one| &one.instances).map(|one| one.instance.clone()).collect();
-        self.services.iter_mut().for_each(|service| service.instances.retain(|one| is_selected(&one.instance)));
+        self.services
+            .iter_mut()
+            .for_each(|service| service.instances.retain(|one| !one.healthy || is_selected(&one.instance)));
 
         let hosts: BTreeSet<&HostName> = members.iter().map(|id| &id.host).collect();
         let is_seen = |host: &HostName| inventory.hosts.get(host).is_some_and(|host| host.seen().is_some());

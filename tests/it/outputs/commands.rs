@@ -1,11 +1,15 @@
 //! The words of the command line, and errors before any host is contacted.
 
-use super::log_platform::{CA, FILE};
+use super::log_platform::{CA, FILE, outline};
 use crate::cli::{CLUSTER, folder, run};
+use crate::saved::Sandbox;
 use clap::CommandFactory as _;
 use es_cluster::cli::args::{Esapply, Esplan};
-use es_cluster::cli::parse;
-use es_cluster::render::Format;
+use es_cluster::desired::{Description, DescriptionOrigin};
+use es_cluster::inventory::{HostObservation, Observation};
+use es_cluster::model::{Digest, Name};
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
 use std::fs;
 
 #[test]
@@ -33,14 +37,61 @@ fn the_help_lists_each_command_once_under_a_task() {
 }
 
 #[test]
-fn targets_and_reports_have_the_same_words_in_each_command() {
-    for command in ["status", "gates"] {
-        for words in [&["node1", "db"][..], &["--only", "node1"]] {
-            assert!(parse::<Esplan>([&["esplan", command], words].concat()).is_ok(), "{command} {words:?}");
-        }
+fn status_and_gates_take_a_target_in_both_spellings() {
+    let sandbox = Sandbox::new();
+    for words in [&["node1"][..], &["--only", "node1"]] {
+        let did = sandbox.run("esplan", &[&["status"], words].concat());
+        assert!(did.code == 4 && did.stdout.contains("\nsandbox (node1): not healthy"), "{did:?}");
     }
-    let args =
-        parse::<Esapply>(["esapply", "--report", "plan.md", "--report", "run.xml", "--junit", "run"]).expect("flags");
-    let formats: Vec<Format> = args.run.reports().iter().map(|file| file.format).collect();
-    assert_eq!(formats, [Format::Markdown, Format::Junit, Format::Junit]);
+    for command in ["status", "gates"] {
+        let did = sandbox.run("esplan", &[command, "node1", "qeue"]);
+        assert!(did.code == 1 && did.stderr.contains("did you mean `queue`?"), "{did:?}");
+    }
+}
+
+#[test]
+fn esapply_writes_reports_and_keeps_its_saved_plan() {
+    let sandbox = Sandbox::new();
+    let read = |name: &str| fs::read_to_string(sandbox.path(name)).expect(name);
+    let did = sandbox.run("esapply", &["--report", "plan.md", "--report", "run.xml", "--junit", "run"]);
+    assert!(did.stderr.contains("no terminal to confirm on"), "{did:?}");
+    assert!(
+        read("plan.md").starts_with("### sandbox")
+            && read("run.xml").contains("<testsuite")
+            && read("run") == read("run.xml")
+    );
+
+    assert_eq!(sandbox.run("esplan", &["--out", "plan.json"]).code, 0);
+    let saved = read("plan.json");
+    let did = sandbox.run("esapply", &["plan.json", "--report", "./plan.json"]);
+    assert!(
+        did.code == 1 && did.stderr.contains("would replace the saved plan") && read("plan.json") == saved,
+        "{did:?}"
+    );
+}
+
+#[test]
+fn a_value_that_has_become_a_secret_is_masked_in_the_edits() {
+    let sandbox = Sandbox::with_a_secret();
+    assert_eq!(sandbox.run("esplan", &["observe", "--out", "snapshot.json"]).code, 0);
+    let read = |name: &str| fs::read_to_string(sandbox.path(name)).expect(name);
+    let (value, mut snapshot) = (read("key.txt"), serde_json::from_str::<Value>(&read("snapshot.json")).expect("JSON"));
+    let earlier = format!("{}\nold-password \"{}\"", read("cluster.kdl"), value.trim());
+    snapshot["inventory"]["applied_files"] = json!(outline(&earlier));
+    let observed: Observation<HostObservation> =
+        serde_json::from_value(snapshot["inventory"]["hosts"]["node1"].take()).expect("a host");
+    let Observation::Seen(mut host) = observed else { panic!("node1 was not seen") };
+    let origin = DescriptionOrigin {
+        file: "cluster.kdl".into(),
+        modules: None,
+        by: "ops".into(),
+        from: "/".into(),
+        commit: None,
+    };
+    let cluster = Name::new("sandbox").expect("a name");
+    host.description = Some(Description::new(cluster, Digest::of(b""), origin, BTreeMap::new(), Vec::new()).record);
+    snapshot["inventory"]["hosts"]["node1"] = json!(Observation::Seen(host));
+    fs::write(sandbox.path("snapshot.json"), snapshot.to_string()).expect("written");
+    let did = sandbox.run("esplan", &["--observed", "snapshot.json", "-v"]);
+    assert!(did.stdout.contains("- old-password \"<secret key>\"") && !did.stdout.contains(value.trim()), "{did:?}");
 }

@@ -15,7 +15,7 @@ use es_cluster::probe::{heartbeat_states, judge_zone_losses};
 use es_cluster::progress::{self, BriefLines, ProgressStyle};
 use es_cluster::render::{self, Detail, DiffStyle, Format, RolePlaces, ShownPlan, Status, TextOptions};
 use es_cluster::sim::{Behaviour, SimCluster};
-use serde_json::Value;
+use serde_json::json;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::{Arc, LazyLock};
@@ -26,10 +26,11 @@ pub(super) const FILE: &str = include_str!("../../../fixtures/outputs/cluster.kd
 pub(super) static CA: LazyLock<KeyAndCertificate> =
     LazyLock::new(|| new_authority("logs", SimCluster::epoch()).expect("a CA"));
 
-/// The file with every role on so many hosts.
-pub(super) fn with_hosts(hosts: usize) -> String {
-    let lines: Vec<String> = (3..=hosts).map(|n| format!("node{n} address=\"10.0.0.{n}\" number={n}\n")).collect();
-    edited(FILE, "node3 address=\"10.0.0.3\" number=3\n", &lines.concat()).replace("[1-3]", &format!("[1-{hosts}]"))
+/// The file with 90 hosts that ship their logs. Five of each 30 are servers.
+pub(super) fn with_ninety_hosts() -> String {
+    let lines: Vec<String> = (3..=90).map(|n| format!("node{n} address=\"10.0.0.{n}\" number={n}\n")).collect();
+    let file = edited(FILE, "node3 address=\"10.0.0.3\" number=3\n", &lines.concat());
+    edited(&file, "shipper on=\"node[1-3]", "shipper on=\"node[1-90]").replace("[1-3]", "[1-5] node[31-35] node[61-65]")
 }
 
 #[track_caller]
@@ -91,13 +92,21 @@ impl LogPlatform {
         self.cluster.declare(&self.platform);
     }
 
-    /// The simulator keeps what was written to a setting; a real service then reports no differences.
+    /// The simulator reads back what was written to a setting, where a real service reports that nothing differs. It has no
+    /// settings of single instances, and no module's lines for the status.
     pub(super) async fn observe(&mut self) -> Inventory {
-        for (name, service) in &self.platform.services {
-            let of_differences = service.module.settings.iter().filter(|(_, setting)| setting.differences);
-            of_differences.for_each(|(setting, _)| self.cluster.set_setting(name, setting, Value::Null));
+        let mut inventory = observe(&self.cluster, &self.platform).await;
+        for (name, service) in &mut inventory.services {
+            let module = &self.platform.services[name].module;
+            for (setting, value) in &mut service.settings {
+                let has_differences = module.settings.get(setting).is_some_and(|setting| setting.differences);
+                if has_differences || *value == Ok(json!("as declared")) {
+                    *value = Ok(json!([]));
+                }
+            }
+            service.own.clear();
+            service.lines.clear();
         }
-        let inventory = observe(&self.cluster, &self.platform).await;
         if let Some((description, last)) = self.platform.description.as_mut().zip(inventory.last_applied()) {
             Arc::make_mut(description).follow(last);
         }
@@ -129,7 +138,8 @@ impl LogPlatform {
         let tls = self.platform.declared.values().find_map(|instance| instance.tls.as_ref()).expect("TLS");
         signers.add_key(&tls.ca, &CA.key).expect("its key");
         let (plan, signers) = (self.plan(&inventory).0, Some(Arc::new(signers)));
-        let run = apply_with(&self.cluster, &self.platform, &inventory, plan, &How::default(), signers).await;
+        let how = How { parallel: Some(50), ..How::default() };
+        let run = apply_with(&self.cluster, &self.platform, &inventory, plan, &how, signers).await;
         if run.exit_code() == 0 {
             self.applied = Some(self.file.clone());
         }
@@ -153,7 +163,7 @@ fn declared(file: &str) -> Platform {
     let mut description =
         Description::new(platform.cluster.clone(), Digest::of(file.as_bytes()), origin, files_of(file), Vec::new());
     description.record.set_instances(platform.declared.values().map(|one| (&one.id, &one.service)));
-    "2026-01-01T00:00:00Z".clone_into(&mut description.record.at);
+    description.record.at = humantime::format_rfc3339_seconds(SimCluster::epoch()).to_string();
     Platform { description: Some(Arc::new(description)), ..platform }
 }
 

@@ -12,7 +12,7 @@ use es_cluster::model::{HostName, InstanceId, Name, RoleId, ServiceName};
 use es_cluster::plan::{PlanOptions, Target};
 use es_cluster::render::Detail;
 use es_cluster::sim::{Faults, GenerationFault};
-use log_platform::{FILE, LogPlatform, edited, progress_text, with_hosts};
+use log_platform::{FILE, LogPlatform, edited, progress_text, with_ninety_hosts};
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -88,7 +88,8 @@ fn without_repository(mut inventory: Inventory) -> Inventory {
     inventory
 }
 
-fn with_zones_metrics_and_backup(file: &str, hosts: usize) -> String {
+fn with_zones_metrics_and_backup(file: &str) -> String {
+    let hosts = file.matches("number=").count();
     let zoned = (1..=hosts).fold(file.to_owned(), |text, number| {
         let zone = ["a", "b", "c"][(number - 1) * 3 / hosts];
         edited(&text, &format!("number={number}\n"), &format!("number={number} zone=\"{zone}\"\n"))
@@ -103,9 +104,8 @@ fn with_zones_metrics_and_backup(file: &str, hosts: usize) -> String {
 }
 
 /// The outputs of `LIMITS`, from the life of one platform.
-async fn outputs(hosts: usize) -> BTreeMap<&'static str, String> {
-    let file = with_hosts(hosts);
-    let (mut logs, mut texts) = (LogPlatform::new(&file), BTreeMap::new());
+async fn outputs(file: &str) -> BTreeMap<&'static str, String> {
+    let (mut logs, mut texts) = (LogPlatform::new(file), BTreeMap::new());
     let mut add_plan = |name, logs: &LogPlatform, inventory: &Inventory| {
         assert_no_machine_talk(&logs.plan_text(inventory, Detail::Full));
         texts.insert(name, logs.plan_text(inventory, Detail::Brief));
@@ -122,11 +122,11 @@ async fn outputs(hosts: usize) -> BTreeMap<&'static str, String> {
     add_plan("plan-dead-host", &logs, &dead);
     add_plan("wrong-password", &logs, &with_wrong_password(well));
 
-    logs.declare(&with_zones_metrics_and_backup(&file, hosts));
+    logs.declare(&with_zones_metrics_and_backup(file));
     let inventory = without_repository(logs.observe().await);
     add_plan("zones-metrics-backup", &logs, &inventory);
 
-    logs.declare(&edited(&file, "acls \"strict\"", "acls \"strict\"\nconfig { num.io.threads 4; }"));
+    logs.declare(&edited(file, "acls \"strict\"", "acls \"strict\"\nconfig { num.io.threads 4; }"));
     let inventory = logs.observe().await;
     add_plan("one-setting", &logs, &inventory);
     let brokers = logs.platform.declared.values().filter(|instance| instance.id.role.as_str() == "kafka");
@@ -135,10 +135,12 @@ async fn outputs(hosts: usize) -> BTreeMap<&'static str, String> {
     let failed = progress_text(&logs.apply().await).await;
     let from_failure = failed.lines().skip_while(|line| !line.contains("FAILED")).map(|line| format!("{line}\n"));
 
-    texts.insert("failed-canary", Vec::from_iter(from_failure).concat());
+    texts.insert("failed-canary", from_failure.collect::<Vec<_>>().concat());
     texts.insert("first-run", texts["first-plan"].clone() + &progress_text(&first_run).await);
     texts.extend(statuses.map(|(name, status)| (name, status.brief(false))));
-    texts.values().for_each(|text| assert_no_machine_talk(text));
+    for text in texts.values() {
+        assert_no_machine_talk(text);
+    }
     texts
 }
 
@@ -148,12 +150,12 @@ fn lines(text: &str) -> usize {
 
 #[test]
 fn the_outputs_of_a_log_platform_are_short_on_three_hosts_and_on_ninety() {
-    let (few, many) = (paused(outputs(3)), paused(outputs(90)));
+    let (few, many) = (paused(outputs(FILE)), paused(outputs(&with_ninety_hosts())));
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/outputs");
     let difference = |(name, text): (&&str, &String)| {
         golden::difference(&folder.join(format!("{name}.txt")), &crate::scenarios::numbered(text, 12))
     };
-    golden::assert_equal(&Vec::from_iter(few.iter().filter_map(difference)));
+    golden::assert_equal(&few.iter().filter_map(difference).collect::<Vec<_>>());
     for (name, limit) in LIMITS {
         let (few, many) = (&few[name], &many[name]);
         println!("{name}: {} lines, and {} with 90 hosts", lines(few), lines(many));
@@ -194,13 +196,28 @@ fn a_job_that_can_delete_existing_data_is_a_point_of_no_return() {
         assert!(text.contains("deletes the indices lines-*") && text.contains("keep \"30d\" -> \"7d\""), "{text}");
 
         // The repository is registered already, or that is not known.
-        logs.declare(&with_zones_metrics_and_backup(FILE, 3));
+        logs.declare(&with_zones_metrics_and_backup(FILE));
         for answer in [Ok(json!({})), Err("no answer".to_owned())] {
             let mut inventory = logs.observe().await;
             let settings = &mut inventory.services.get_mut(&search()).expect("a service").settings;
             settings.insert(Name::new("repository").expect("a name"), answer);
             assert!(logs.plan_text(&inventory, Detail::Brief).contains("deletes its snapshots"));
         }
+    });
+}
+
+#[test]
+fn instances_with_edits_of_their_own_are_all_counted_and_each_has_its_reason() {
+    paused(async {
+        let mut logs = LogPlatform::new(FILE);
+        logs.apply().await.assert_done();
+        let own =
+            r#"on "node1" { log-level "debug"; }; on "node2" { log-level "warn"; }; on "node3" { log-level "error"; }"#;
+        logs.declare(&edited(FILE, "keep \"30d\"", &format!("keep \"30d\"; {own}")));
+        let inventory = logs.observe().await;
+        let text = logs.plan_text(&inventory, Detail::Brief);
+        assert!(text.contains("restart indexer@node[1-3]: a canary, then one after the other\n"), "{text}");
+        assert!((1..=3).all(|number| text.contains(&format!("indexer@node{number}: because"))), "{text}");
     });
 }
 
@@ -236,9 +253,7 @@ fn a_zone_with_only_shippers_has_no_verdict_and_a_target_limits_the_status() {
         let (brokers, neighbour) = (of("kafka"), of("indexer@node1"));
         assert!(brokers.healthy && brokers.brief(false).ends_with("logs (kafka): everything is healthy\n"));
         assert!(!brokers.json().contains("indexer"));
-        assert!(
-            !neighbour.healthy && !neighbour.text(false).contains("indexer@node3"),
-            "its service is judged as a whole"
-        );
+        let text = neighbour.text(false);
+        assert!(!neighbour.healthy && text.contains("indexer@node2") && !text.contains("indexer@node3"), "{text}");
     });
 }

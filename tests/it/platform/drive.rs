@@ -139,6 +139,8 @@ impl Applied {
 pub(crate) struct How {
     pub cancel: Option<Cancel>,
     pub lock_within: Duration,
+    /// How many steps run at the same time, if that is not the library's default.
+    pub parallel: Option<usize>,
     #[cfg(feature = "mutants")]
     pub mutation: Option<apply::Mutation>,
 }
@@ -149,6 +151,7 @@ impl How {
         Self {
             cancel: Some(cancel),
             lock_within: Duration::ZERO,
+            parallel: None,
             #[cfg(feature = "mutants")]
             mutation: None,
         }
@@ -164,6 +167,7 @@ impl How {
         };
         let run = format!("2026{run:04}");
         let options = ApplyOptions { lock_within: self.lock_within, ..ApplyOptions::new(claim, run, false) };
+        let options = ApplyOptions { parallel: self.parallel.unwrap_or(options.parallel), ..options };
         #[cfg(feature = "mutants")]
         let options = ApplyOptions { mutation: self.mutation, ..options };
         options

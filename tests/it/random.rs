@@ -3,7 +3,7 @@
 use proptest::prelude::ProptestConfig;
 use proptest::test_runner::RngSeed;
 
-fn is_tier(name: &str) -> bool {
+pub(crate) fn is_tier(name: &str) -> bool {
     std::env::var("ES_CLUSTER_TIER").is_ok_and(|tier| tier == name)
 }
 

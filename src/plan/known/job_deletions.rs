@@ -71,8 +71,13 @@ fn is_first_install(known: &Known<'_>, schedulers: &[&Facts<'_>]) -> bool {
         !facts.observed.is_some_and(has_worked)
             && first.is_some_and(|record| record.lists(facts.id(), &facts.declared.service))
     };
-    let is_all_ours = platform.external.is_empty() && platform.declared.values().all(|one| one.adopts.is_none());
-    !known.instances.values().any(has_run) || (is_all_ours && schedulers.iter().all(is_unfinished))
+    // The count of descriptions begins again on an older platform whose hosts carried none.
+    let is_new = |facts: &Facts<'_>| {
+        let has_changed = facts.observed.is_some_and(|seen| seen.previous.is_some());
+        facts.declared.adopts.is_none() && !has_changed && facts.running().is_none_or(|running| running.uptime < DAY)
+    };
+    let is_all_new = platform.external.is_empty() && known.instances.values().all(is_new);
+    !known.instances.values().any(has_run) || (is_all_new && schedulers.iter().all(is_unfinished))
 }
 
 /// Whether the data of a new job may exist, by the condition of the job's module. Yes if that can't be evaluated.

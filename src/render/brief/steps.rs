@@ -4,7 +4,7 @@
 use super::reasons::reason;
 use crate::inventory::printable;
 use crate::model::{InstanceId, Name, ServiceName};
-use crate::plan::{Action, Reason, Roll, Step, StepKind, Wave};
+use crate::plan::{Action, Plan, Reason, Roll, Step, StepKind, Wave};
 use crate::render::actions::verb;
 use crate::render::step_group::{GroupKind, Pace, StepGroup};
 use crate::render::step_groups::step_groups;
@@ -16,8 +16,6 @@ use indexmap::{IndexMap, IndexSet};
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
-
-const ONE_BY_ONE: &str = "one after the other";
 
 /// A numbered line, and the lines below it.
 struct BriefStep {
@@ -91,10 +89,17 @@ fn brief_step(groups: &[StepGroup<'_>], shown: &ShownPlan<'_>) -> Option<BriefSt
             }
         }
         let with_owners = |(why, ids): (&String, &Vec<&InstanceId>)| {
-            if by_reason.len() == 1 { why.clone() } else { format!("{}: {why}", fold::instances(ids.iter().copied())) }
+            if by_reason.len() == 1 && ids.len() >= instances.len() {
+                why.clone()
+            } else {
+                format!("{}: {why}", fold::instances(ids.iter().copied()))
+            }
         };
-        let head =
-            format!("{verb} {}{}{phase}", fold::instances(instances.iter().copied()), order(groups, instances.len()));
+        let head = format!(
+            "{verb} {}{}{phase}",
+            fold::instances(instances.iter().copied()),
+            order(groups, instances.len(), shown.plan)
+        );
         return Some(BriefStep { head, details: by_reason.iter().map(with_owners).collect() });
     }
     if groups.len() > 1 {
@@ -143,28 +148,54 @@ fn owner_of_setting<'a>(group: &StepGroup<'a>) -> Option<&'a InstanceId> {
 }
 
 /// `: a canary, then one after the other, the leader last`.
-fn order(groups: &[StepGroup<'_>], instances: usize) -> String {
-    let rest = groups.iter().filter(|group| group.kind != GroupKind::Roll(Some(Wave::Canary)));
-    let is_one_more = rest.map(|group| group.take).sum::<usize>() == 1;
-    let part = |group: &StepGroup<'_>| match (group.kind, group.pace) {
-        (GroupKind::Roll(Some(Wave::Canary)), _) if group.take == 1 => "a canary".to_owned(),
-        (GroupKind::Roll(Some(Wave::Canary)), _) => format!("{} canaries", group.take),
-        _ if is_one_more => "one more".to_owned(),
-        (_, Pace::One) => ONE_BY_ONE.to_owned(),
-        (_, Pace::Some(budget)) => format!("{budget} at a time"),
-        (_, Pace::Waves(waves)) if group.zones.is_empty() => words::count(waves, "wave"),
-        (_, Pace::Waves(waves)) => format!("zone by zone in {}", words::count(waves, "wave")),
-        (_, Pace::All) => "together".to_owned(),
-    };
+fn order(groups: &[StepGroup<'_>], instances: usize, plan: &Plan) -> String {
     if instances == 1 {
         return String::new();
     }
+    let (canaries, rest): (Vec<_>, Vec<_>) =
+        groups.iter().partition(|group| group.kind == GroupKind::Roll(Some(Wave::Canary)));
+    let canaries = canaries.iter().map(|group| match group.take {
+        1 => "a canary".to_owned(),
+        several => format!("{several} canaries"),
+    });
+    let is_picked =
+        |group: &StepGroup<'_>| group.step.is_some_and(|step| matches!(step.kind, StepKind::PickNext { .. }));
+    let rest = rest.chunk_by(|one, next| !is_picked(one) && !is_picked(next)).map(|alike| match alike {
+        [group] if is_picked(group) => pace_of_picked(group),
+        named => pace_of_named(named, plan),
+    });
     let taken: usize = groups.iter().map(|group| group.take).sum();
     let only = if taken < instances { format!("only {taken} of them, ") } else { String::new() };
-    let mut parts: Vec<String> = groups.iter().map(part).collect();
-    parts.dedup_by(|next, one| next == ONE_BY_ONE && one == ONE_BY_ONE);
     let leader = if only.is_empty() && groups.iter().any(|group| group.leader_last) { ", the leader last" } else { "" };
-    format!(": {only}{}{leader}", parts.join(", then "))
+    format!(": {only}{}{leader}", canaries.chain(rest).collect::<Vec<_>>().join(", then "))
+}
+
+/// The pace of instances that the run chooses.
+fn pace_of_picked(group: &StepGroup<'_>) -> String {
+    match group.pace {
+        Pace::Some(budget) => format!("{budget} at a time"),
+        Pace::Waves(waves) if group.zones.is_empty() => words::count(waves, "wave"),
+        Pace::Waves(waves) => format!("zone by zone in {}", words::count(waves, "wave")),
+        Pace::One | Pace::All => pace_of_waves(&vec![1; group.take]),
+    }
+}
+
+/// The pace of instances that each have a step. Steps that wait for the same ones are a wave, whatever their entries are.
+fn pace_of_named(groups: &[&StepGroup<'_>], plan: &Plan) -> String {
+    let first = groups.first().and_then(|group| group.step);
+    let steps = plan.steps.iter().skip_while(|step| first.is_some_and(|first| first.id != step.id));
+    let rolls = steps.filter(|step| matches!(step.kind, StepKind::Roll(_)));
+    let rolls: Vec<&Step> = rolls.take(groups.iter().map(|group| group.take).sum()).collect();
+    pace_of_waves(&rolls.chunk_by(|one, next| one.after == next.after).map(<[_]>::len).collect::<Vec<_>>())
+}
+
+fn pace_of_waves(sizes: &[usize]) -> String {
+    match (sizes.len(), sizes.iter().max()) {
+        (1, Some(1)) => "one more".to_owned(),
+        (1, _) => "together".to_owned(),
+        (waves, Some(largest @ 2..)) => format!("{waves} waves of up to {largest}"),
+        _ => "one after the other".to_owned(),
+    }
 }
 
 fn points_of_no_return(groups: &[StepGroup<'_>]) -> Vec<String> {

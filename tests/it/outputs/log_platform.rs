@@ -26,11 +26,12 @@ pub(super) const FILE: &str = include_str!("../../../fixtures/outputs/cluster.kd
 pub(super) static CA: LazyLock<KeyAndCertificate> =
     LazyLock::new(|| new_authority("logs", SimCluster::epoch()).expect("a CA"));
 
-/// The file with 90 hosts that ship their logs. Five of each 30 are servers.
-pub(super) fn with_ninety_hosts() -> String {
-    let lines: Vec<String> = (3..=90).map(|n| format!("node{n} address=\"10.0.0.{n}\" number={n}\n")).collect();
+/// The file with so many hosts that ship their logs. The first five of each third are servers.
+pub(super) fn with_hosts(hosts: usize) -> String {
+    let lines: Vec<String> = (3..=hosts).map(|n| format!("node{n} address=\"10.0.0.{n}\" number={n}\n")).collect();
     let file = edited(FILE, "node3 address=\"10.0.0.3\" number=3\n", &lines.concat());
-    edited(&file, "shipper on=\"node[1-3]", "shipper on=\"node[1-90]").replace("[1-3]", "[1-5] node[31-35] node[61-65]")
+    let servers = [0, hosts / 3, hosts / 3 * 2].map(|before| format!("node[{}-{}]", before + 1, before + 5)).join(" ");
+    edited(&file, "shipper on=\"node[1-3]", &format!("shipper on=\"node[1-{hosts}]")).replace("node[1-3]", &servers)
 }
 
 #[track_caller]
@@ -100,7 +101,8 @@ impl LogPlatform {
             let module = &self.platform.services[name].module;
             for (setting, value) in &mut service.settings {
                 let has_differences = module.settings.get(setting).is_some_and(|setting| setting.differences);
-                if has_differences || *value == Ok(json!("as declared")) {
+                let is_written = *value == Ok(json!("as declared")) && name.as_str() != "indexer";
+                if has_differences || is_written {
                     *value = Ok(json!([]));
                 }
             }

@@ -12,7 +12,7 @@ use es_cluster::model::{HostName, InstanceId, Name, RoleId, ServiceName};
 use es_cluster::plan::{PlanOptions, Target};
 use es_cluster::render::Detail;
 use es_cluster::sim::{Faults, GenerationFault};
-use log_platform::{FILE, LogPlatform, edited, progress_text, with_ninety_hosts};
+use log_platform::{FILE, LogPlatform, edited, progress_text, with_hosts};
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -149,8 +149,10 @@ fn lines(text: &str) -> usize {
 }
 
 #[test]
-fn the_outputs_of_a_log_platform_are_short_on_three_hosts_and_on_ninety() {
-    let (few, many) = (paused(outputs(FILE)), paused(outputs(&with_ninety_hosts())));
+fn the_outputs_of_a_log_platform_are_short_on_three_hosts_and_on_many() {
+    // The simulator needs minutes for the starts of 90 hosts.
+    let hosts = if crate::random::is_tier("accept") { 90 } else { 18 };
+    let (few, many) = (paused(outputs(FILE)), paused(outputs(&with_hosts(hosts))));
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/outputs");
     let difference = |(name, text): (&&str, &String)| {
         golden::difference(&folder.join(format!("{name}.txt")), &crate::scenarios::numbered(text, 12))
@@ -158,9 +160,9 @@ fn the_outputs_of_a_log_platform_are_short_on_three_hosts_and_on_ninety() {
     golden::assert_equal(&few.iter().filter_map(difference).collect::<Vec<_>>());
     for (name, limit) in LIMITS {
         let (few, many) = (&few[name], &many[name]);
-        println!("{name}: {} lines, and {} with 90 hosts", lines(few), lines(many));
+        println!("{name}: {} lines, and {} with {hosts} hosts", lines(few), lines(many));
         assert!((1..=limit).contains(&lines(few)), "{few}");
-        assert!(lines(many) * 2 <= lines(few) * 3, "{few}\nand with 90 hosts:\n{many}");
+        assert!(lines(many) * 2 <= lines(few) * 3, "{few}\nand with {hosts} hosts:\n{many}");
         assert!(
             !["deletes", "NO RETURN", "lost run"].iter().any(|alarm| few.contains(alarm) || many.contains(alarm)),
             "{few}"
@@ -218,6 +220,39 @@ fn instances_with_edits_of_their_own_are_all_counted_and_each_has_its_reason() {
         let text = logs.plan_text(&inventory, Detail::Brief);
         assert!(text.contains("restart indexer@node[1-3]: a canary, then one after the other\n"), "{text}");
         assert!((1..=3).all(|number| text.contains(&format!("indexer@node{number}: because"))), "{text}");
+    });
+}
+
+#[test]
+fn instances_that_restart_at_the_same_time_are_not_called_one_after_the_other() {
+    paused(async {
+        let file = edited(&with_hosts(18), "hosts {", "rollout { canary 1; batch 2; }\nhosts {");
+        let mut logs = LogPlatform::new(&file);
+        logs.apply().await.assert_done();
+        let own =
+            r#"on "node2" { log-level "debug"; }; on "node3" { log-level "warn"; }; on "node4" { log-level "error"; }"#;
+        logs.declare(&edited(&file, "logs \"platform\"", &format!("logs \"platform\"; {own}")));
+        let inventory = logs.observe().await;
+        let text = logs.plan_text(&inventory, Detail::Brief);
+        assert!(text.contains("restart shipper@node[2-4]: a canary, then together\n"), "{text}");
+    });
+}
+
+#[test]
+fn a_platform_whose_instances_have_changed_is_no_first_install() {
+    paused(async {
+        let mut logs = LogPlatform::new(&edited(FILE, "keep \"30d\"", ""));
+        logs.apply().await.assert_done();
+        logs.declare(&edited(FILE, "keep \"30d\"", "log-level \"warn\""));
+        logs.apply().await.assert_done();
+        // As after `description=#false`, and a run that has only written the description.
+        logs.declare(FILE);
+        let record = logs.platform.description.as_ref().map(|description| description.record.clone());
+        for host in logs.cluster.hosts() {
+            logs.cluster.by_hand(&host, |machine| machine.description.clone_from(&record));
+        }
+        let inventory = logs.observe().await;
+        assert!(logs.plan_text(&inventory, Detail::Brief).contains("deletes the indices lines-*"));
     });
 }
 

@@ -1,7 +1,7 @@
 //! A job of a role on one of its hosts, rendered.
 
 use super::DesiredFile;
-use crate::model::{Digest, Expr, HostName, JobSchedule, Name, RoleId, RunAs, ServiceName};
+use crate::model::{Digest, Expr, HostName, JobSchedule, ModuleName, Name, RoleId, RunAs, ServiceName};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::fmt;
@@ -37,6 +37,8 @@ pub struct DesiredJob {
     pub software: Arc<[String]>,
     /// Services that must be healthy while it runs.
     pub needs: Vec<ServiceName>,
+    /// The modules of these services, and of external ones that it may work on.
+    pub needed_modules: Vec<ModuleName>,
     /// When it starts by itself; `None` if only people start it.
     pub schedule: Option<JobSchedule>,
     /// Whether a run without an end may be started again.

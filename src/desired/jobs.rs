@@ -110,6 +110,7 @@ fn job(
         files: files.into(),
         software: draft.common.software.clone(),
         needs,
+        needed_modules: spec.needs.iter().map(|need| need.value.clone()).collect(),
         schedule: draft.role.schedules.iter().find(|schedule| schedule.job.value == *name).cloned(),
         repeatable: spec.repeatable,
         each_host: spec.each_host,

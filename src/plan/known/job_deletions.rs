@@ -3,7 +3,7 @@
 
 use super::Known;
 use super::consequences::has_run;
-use super::facts::Facts;
+use super::facts::{Facts, InstanceState};
 use crate::certificates::utc_date;
 use crate::desired::{DescriptionRecord, DesiredFile, JobDeletion};
 use crate::inventory::{InstanceObservation, printable};
@@ -57,10 +57,25 @@ pub(in crate::plan) fn find(known: &Known<'_>) -> BTreeMap<InstanceId, Vec<Delet
     schedulers.iter().filter(is_switched).map(of_instance).collect()
 }
 
-/// Whether nothing has run yet, or the first run has failed before a scheduler worked. A platform that has been in that state
-/// for more than a day, or has services from elsewhere, may have old data.
+/// Whether the platform is too new to have old data.
 fn is_first_install(known: &Known<'_>, schedulers: &[&Facts<'_>]) -> bool {
-    let (platform, inventory) = (known.input.platform, known.input.inventory);
+    let is_untouched = |facts: &Facts<'_>| {
+        facts.state != InstanceState::Unseen && !has_run(facts) && !facts.observed.is_some_and(|seen| seen.has_data)
+    };
+    !has_data_from_elsewhere(known) && (known.instances.values().all(is_untouched) || is_second_try(known, schedulers))
+}
+
+/// Whether an instance is adopted, or a job works on an external service.
+fn has_data_from_elsewhere(known: &Known<'_>) -> bool {
+    let platform = known.input.platform;
+    let is_needed = |module| platform.jobs.iter().any(|job| job.needed_modules.contains(module));
+    known.instances.values().any(|facts| facts.declared.adopts.is_some())
+        || platform.external.values().any(|external| is_needed(&external.instance.module.name.value))
+}
+
+/// Whether the first run has failed before a scheduler worked, less than a day ago.
+fn is_second_try(known: &Known<'_>, schedulers: &[&Facts<'_>]) -> bool {
+    let inventory = known.input.inventory;
     // In both forms the order of the texts is that of the times.
     let a_day_ago = inventory.observed_at.map(|now| utc_date(now.saturating_sub(DAY)));
     let is_recent =
@@ -74,10 +89,9 @@ fn is_first_install(known: &Known<'_>, schedulers: &[&Facts<'_>]) -> bool {
     // The count of descriptions begins again on an older platform whose hosts carried none.
     let is_new = |facts: &Facts<'_>| {
         let has_changed = facts.observed.is_some_and(|seen| seen.previous.is_some());
-        facts.declared.adopts.is_none() && !has_changed && facts.running().is_none_or(|running| running.uptime < DAY)
+        !has_changed && facts.running().is_none_or(|running| running.uptime < DAY)
     };
-    let is_all_new = platform.external.is_empty() && known.instances.values().all(is_new);
-    !known.instances.values().any(has_run) || (is_all_new && schedulers.iter().all(is_unfinished))
+    known.instances.values().all(is_new) && schedulers.iter().all(is_unfinished)
 }
 
 /// Whether the data of a new job may exist, by the condition of the job's module. Yes if that can't be evaluated.

@@ -166,8 +166,23 @@ fn order(groups: &[StepGroup<'_>], instances: usize, plan: &Plan) -> String {
     });
     let taken: usize = groups.iter().map(|group| group.take).sum();
     let only = if taken < instances { format!("only {taken} of them, ") } else { String::new() };
-    let leader = if only.is_empty() && groups.iter().any(|group| group.leader_last) { ", the leader last" } else { "" };
+    let leader = groups.iter().rfind(|group| group.leader_last && only.is_empty()).map_or("", turn_of_leader);
     format!(": {only}{}{leader}", canaries.chain(rest).collect::<Vec<_>>().join(", then "))
+}
+
+/// When the leader changes. The number of waves does not count a leader that goes alone.
+fn turn_of_leader(group: &StepGroup<'_>) -> &'static str {
+    let kind = group.step.map(|step| &step.kind);
+    match kind {
+        Some(kind @ StepKind::PickNext { together: Some(together), .. }) if matches!(group.pace, Pace::Waves(_)) => {
+            if kind.leader_goes_alone() || !together.by_rules {
+                ", and the leader alone at the end"
+            } else {
+                ", with the leader in the last one"
+            }
+        }
+        _ => ", the leader last",
+    }
 }
 
 /// The pace of instances that the run chooses.

@@ -188,6 +188,25 @@ fn the_second_try_of_a_first_install_deletes_nothing_and_calls_no_run_lost() {
 }
 
 #[test]
+fn a_first_install_deletes_data_that_it_finds_on_the_hosts_or_in_an_external_service() {
+    paused(async {
+        let mut logs = LogPlatform::new(FILE);
+        let mut inventory = logs.observe().await;
+        assert!(!logs.plan_text(&inventory, Detail::Brief).contains("deletes"));
+        let Some(Observation::Seen(host)) = inventory.hosts.values_mut().next() else { panic!("an observed host") };
+        host.instances.entry("opensearch".to_owned()).or_default().has_data = true;
+        assert!(logs.plan_text(&inventory, Detail::Brief).contains("deletes the indices lines-*"));
+
+        let (before, role) = FILE.split_once("    opensearch on=").expect("a role");
+        let after = role.split_once("\n    }\n").expect("its end").1;
+        let external = "opensearch external=\"search.example.com\"";
+        let mut logs = LogPlatform::new(&format!("{before}{external}\n{after}"));
+        let inventory = logs.observe().await;
+        assert!(logs.plan_text(&inventory, Detail::Brief).contains("deletes the indices lines-*"));
+    });
+}
+
+#[test]
 fn a_job_that_can_delete_existing_data_is_a_point_of_no_return() {
     paused(async {
         let mut logs = LogPlatform::new(FILE);
@@ -205,6 +224,19 @@ fn a_job_that_can_delete_existing_data_is_a_point_of_no_return() {
             settings.insert(Name::new("repository").expect("a name"), answer);
             assert!(logs.plan_text(&inventory, Detail::Brief).contains("deletes its snapshots"));
         }
+    });
+}
+
+#[test]
+fn a_leader_that_votes_is_not_counted_among_the_waves() {
+    paused(async {
+        let file = format!("{FILE}\nrollout {{ batch \"safe\"; }}\n");
+        let mut logs = LogPlatform::new(&file);
+        logs.apply().await.assert_done();
+        logs.declare(&edited(&file, "acls \"strict\"", "acls \"strict\"; heap \"2g\""));
+        let inventory = logs.observe().await;
+        let text = logs.plan_text(&inventory, Detail::Brief);
+        assert!(text.contains(", and the leader alone at the end\n"), "{text}");
     });
 }
 

@@ -176,6 +176,7 @@ mod tests {
             files: [].into(),
             software: [].into(),
             needs: Vec::new(),
+            needed_modules: Vec::new(),
             schedule: None,
             repeatable: false,
             each_host: false,

@@ -47,7 +47,11 @@ fn every_example_of_the_help_is_understood() {
                 let read = understood(&command);
                 assert!(read.is_ok(), "`{path} --help` shows `{command}`: {}", read.unwrap_err());
             }
-            assert!(help.lines().all(|line| line.chars().count() <= 120), "{help}");
+            // Sentences are wrapped to the terminal, and examples are not.
+            assert!(
+                help.lines().filter(|line| line.starts_with("  ")).all(|line| line.chars().count() <= 120),
+                "{help}"
+            );
         }
     }
 }

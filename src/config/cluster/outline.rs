@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 pub struct Outline {
     /// The sections. One that several files have is one node.
     pub sections: Vec<OutlineNode>,
-    /// The digests of the other files, such as the lock and modules, by path.
+    /// The digests of the other files, such as the lock and modules. Those beside the cluster's file have their paths from there.
     pub other_files: BTreeMap<String, Digest>,
 }
 
@@ -49,7 +49,11 @@ impl Outline {
             }
         }
         let others = files.iter().filter(|(path, _)| tree.texts.iter().all(|(read, _)| read != *path));
-        Some(Self { sections, other_files: others.map(|(path, bytes)| (path.clone(), Digest::of(bytes))).collect() })
+        let folder = path.rfind('/').map_or("", |end| &path[..=end]);
+        let with_digest = |(path, bytes): (&String, &Vec<u8>)| {
+            (path.strip_prefix(folder).unwrap_or(path).to_owned(), Digest::of(bytes))
+        };
+        Some(Self { sections, other_files: others.map(with_digest).collect() })
     }
 
     /// Changes each name and value, such as to mask secrets.

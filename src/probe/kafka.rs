@@ -12,6 +12,7 @@ mod batch;
 mod compact;
 mod configs;
 mod credentials;
+mod encoder;
 mod folders;
 mod given;
 mod group_requests;
@@ -47,6 +48,7 @@ use super::answer::{Answer, AnswerLimit, MAX_BYTES, ProbeError};
 use super::connection::ConnectionWay;
 use crate::expr::SharedValue;
 use crate::remote::Stream;
+use encoder::Encoder;
 use metadata::ClusterMetadata;
 use serde_json::{Map, Value};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
@@ -57,28 +59,16 @@ const CORRELATION: i32 = 0x6573;
 /// The metadata of topics and brokers.
 const METADATA: i16 = 3;
 
+const API_VERSIONS: i16 = 18;
+
 /// `ApiVersions`, version 0: the requests that a broker understands.
-fn api_versions_request() -> Vec<u8> {
-    framed(18, 0, &[])
+fn api_versions_request() -> Result<Vec<u8>, ProbeError> {
+    Encoder::request(API_VERSIONS, 0).framed()
 }
 
 /// The highest version of a request that a broker understands.
 fn newest_version(apis: &Value, key: i16) -> Option<i64> {
     apis.get(key.to_string())?.as_i64()
-}
-
-/// A request with its length: API key, version, correlation id, client id, and body.
-fn framed(key: i16, version: i16, body: &[u8]) -> Vec<u8> {
-    let mut message = Vec::new();
-    message.extend(key.to_be_bytes());
-    message.extend(version.to_be_bytes());
-    message.extend(CORRELATION.to_be_bytes());
-    message.extend(10i16.to_be_bytes());
-    message.extend(b"es_cluster");
-    message.extend(body);
-    let mut framed = i32::try_from(message.len()).unwrap_or(i32::MAX).to_be_bytes().to_vec();
-    framed.append(&mut message);
-    framed
 }
 
 /// What a probe needs beside the live brokers.
@@ -118,7 +108,7 @@ pub(super) async fn exchange(
         sasl::login(&mut *stream, auth, way).await?;
     }
     let apis = if extras.apis || extras.spare || extras.quorum || extras.task.is_some() {
-        read_api_versions(&send_request(&mut *stream, &api_versions_request()).await?)?
+        read_api_versions(&send_request(&mut *stream, &api_versions_request()?).await?)?
     } else {
         Value::Null
     };

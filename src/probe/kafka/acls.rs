@@ -3,8 +3,8 @@
 //! Only users that are declared count. Permissions of others, and what is denied, stay as they are.
 
 use super::super::answer::ProbeError;
-use super::configs::{count, text};
-use super::{AnswerBytes, framed, send_request};
+use super::encoder::Encoder;
+use super::{AnswerBytes, send_request};
 use crate::remote::Stream;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -106,8 +106,8 @@ pub(super) async fn exchange(
         return Ok(json!(differences));
     }
     if change && !differences.is_empty() {
-        let (key, body) = (if declared.undeclared { DELETE_ACLS } else { CREATE_ACLS }, changes(&differences)?);
-        accepted(&send_request(stream, &framed(key, 1, &body)).await?)?;
+        let key = if declared.undeclared { DELETE_ACLS } else { CREATE_ACLS };
+        accepted(&send_request(stream, &change_request(key, &differences)?).await?)?;
         differences = declared.differences(stream).await?;
     }
     let sentence = |permission: &Permission| {
@@ -198,27 +198,30 @@ impl fmt::Display for Permission {
 
 /// `DescribeAcls`: everything that a user is allowed.
 fn describe_request(principal: &str) -> Result<Vec<u8>, ProbeError> {
-    let mut says = ANY.to_be_bytes().to_vec();
-    text(&mut says, None)?;
-    says.extend(ANY.to_be_bytes());
-    text(&mut says, Some(principal))?;
-    text(&mut says, None)?;
-    says.extend([ANY, ALLOW].map(i8::to_be_bytes).concat());
-    Ok(framed(DESCRIBE_ACLS, 1, &says))
+    Encoder::request(DESCRIBE_ACLS, 1)
+        .int8("resource_type_filter", ANY)
+        .optional_text("resource_name_filter", None)
+        .int8("pattern_type_filter", ANY)
+        .text("principal_filter", principal)
+        .optional_text("host_filter", None)
+        .int8("operation", ANY)
+        .int8("permission_type", ALLOW)
+        .framed()
 }
 
-/// The body of `CreateAcls` and of `DeleteAcls`: one entry for each permission.
-fn changes(permissions: &[Permission]) -> Result<Vec<u8>, ProbeError> {
-    let mut says = count(permissions.len())?.to_be_bytes().to_vec();
-    for permission in permissions {
-        says.extend(permission.resource.to_be_bytes());
-        text(&mut says, Some(&permission.name))?;
-        says.extend(permission.pattern.to_be_bytes());
-        text(&mut says, Some(&permission.user))?;
-        text(&mut says, Some("*"))?;
-        says.extend([permission.operation, ALLOW].map(i8::to_be_bytes).concat());
-    }
-    Ok(says)
+/// `CreateAcls` or `DeleteAcls`, which have the same fields for each permission.
+fn change_request(key: i16, permissions: &[Permission]) -> Result<Vec<u8>, ProbeError> {
+    let entry = |entry: Encoder, permission: &Permission| {
+        entry
+            .int8("resource_type", permission.resource)
+            .text("resource_name", &permission.name)
+            .int8("resource_pattern_type", permission.pattern)
+            .text("principal", &permission.user)
+            .text("host", "*")
+            .int8("operation", permission.operation)
+            .int8("permission_type", ALLOW)
+    };
+    Encoder::request(key, 1).structures("creations", permissions, entry).framed()
 }
 
 /// An answer after its head: the id, and the time of a throttle.
@@ -265,9 +268,9 @@ fn accepted(bytes: &[u8]) -> Result<(), ProbeError> {
 
 #[cfg(test)]
 mod tests {
-    use super::{DESCRIBE, DeclaredAcls, Permission, beyond, changes, read_permissions};
+    use super::{DESCRIBE, DeclaredAcls, Permission, beyond, change_request, read_permissions};
     use crate::probe::kafka::CORRELATION;
-    use crate::probe::kafka::configs::text;
+    use crate::probe::kafka::encoder::add_text;
     use serde_json::json;
 
     fn declared() -> DeclaredAcls {
@@ -314,17 +317,17 @@ mod tests {
         let permission = declared().users[0].permissions().remove(0);
         let mut answer = [CORRELATION, 0].map(i32::to_be_bytes).concat();
         answer.extend([0, 0, 0xff, 0xff, 0, 0, 0, 1, 2]);
-        text(&mut answer, Some("logs-")).unwrap();
+        add_text(&mut answer, Some("logs-"));
         answer.push(4);
         answer.extend(1i32.to_be_bytes());
-        text(&mut answer, Some("User:app")).unwrap();
-        text(&mut answer, Some("*")).unwrap();
+        add_text(&mut answer, Some("User:app"));
+        add_text(&mut answer, Some("*"));
         answer.extend([3, 3]);
         assert_eq!(read_permissions(&answer).unwrap(), std::slice::from_ref(&permission));
         for cut in 0..answer.len() {
             assert!(read_permissions(&answer[..cut]).is_err(), "cut at {cut}");
         }
-        let written = changes(&[permission]).unwrap();
-        assert!(written.starts_with(b"\0\0\0\x01\x02\0\x05logs-\x04\0\x08User:app\0\x01*\x03\x03"), "{written:?}");
+        let written = change_request(30, &[permission]).unwrap();
+        assert!(written.ends_with(b"\0\0\0\x01\x02\0\x05logs-\x04\0\x08User:app\0\x01*\x03\x03"), "{written:?}");
     }
 }

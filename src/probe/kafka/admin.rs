@@ -1,6 +1,6 @@
 //! The requests that the controller carries out: reassignments, elections of leaders, and registrations of nodes.
 
-use super::compact::CompactRequest;
+use super::encoder::Encoder;
 use super::placement::{BrokerId, PartitionId};
 use super::{AnswerBytes, send_request};
 use crate::probe::answer::ProbeError;
@@ -37,7 +37,8 @@ pub(super) type Reassignments = BTreeMap<PartitionId, Reassignment>;
 
 /// All moves that run, also those that other tools have started.
 pub(super) async fn reassignments(stream: &mut dyn Stream) -> Result<Reassignments, ProbeError> {
-    let request = CompactRequest::new().int32(WITHIN).null().framed(LIST_REASSIGNMENTS, 0);
+    let request =
+        Encoder::compact_request(LIST_REASSIGNMENTS, 0).int32("timeout_ms", WITHIN).null("topics").framed()?;
     read_reassignments(&send_request(stream, &request).await?)
 }
 
@@ -65,33 +66,33 @@ pub(super) async fn reassign(
         return Ok(());
     }
     let topics = by_topic(targets.iter().map(|(id, target)| (*id, (id.number, *target))));
-    let mut request = CompactRequest::new();
-    request.int32(WITHIN).length(topics.len());
-    for (topic, partitions) in topics {
-        request.text(topic).length(partitions.len());
-        for (number, target) in partitions {
-            request.int32(number);
-            match target {
-                Some(brokers) => request.numbers(brokers).end(),
-                None => request.null().end(),
-            };
+    let partition = |partition: Encoder, (number, target): (i32, Option<&[BrokerId]>)| {
+        let partition = partition.int32("partition_index", number);
+        match target {
+            Some(brokers) => partition.numbers("replicas", brokers),
+            None => partition.null("replicas"),
         }
-        request.end();
-    }
-    let answer = send_request(stream, &request.framed(ALTER_REASSIGNMENTS, 0)).await?;
+    };
+    let request = Encoder::compact_request(ALTER_REASSIGNMENTS, 0).int32("timeout_ms", WITHIN).structures(
+        "topics",
+        topics,
+        |topic, (name, partitions)| topic.text("name", name).structures("partitions", partitions, partition),
+    );
+    let answer = send_request(stream, &request.framed()?).await?;
     each_accepted(accepted(&answer, "moving partitions", &[])?, &[UNKNOWN_TOPIC, NO_REASSIGNMENT])
 }
 
 /// Makes the first replica of each partition its leader, where that is in sync.
 pub(super) async fn elect_preferred(stream: &mut dyn Stream, partitions: &[&PartitionId]) -> Result<(), ProbeError> {
-    const PREFERRED: u8 = 0;
+    const PREFERRED: i8 = 0;
     let topics = by_topic(partitions.iter().map(|id| (*id, id.number)));
-    let mut request = CompactRequest::new();
-    request.int8(PREFERRED).length(topics.len());
-    for (topic, numbers) in topics {
-        request.text(topic).numbers(&numbers).end();
-    }
-    let answer = send_request(stream, &request.int32(WITHIN).framed(ELECT_LEADERS, 2)).await?;
+    let request = Encoder::compact_request(ELECT_LEADERS, 2)
+        .int8("election_type", PREFERRED)
+        .structures("topic_partitions", topics, |topic, (name, numbers)| {
+            topic.text("topic", name).numbers("partitions", &numbers)
+        })
+        .int32("timeout_ms", WITHIN);
+    let answer = send_request(stream, &request.framed()?).await?;
     let mut bytes = AnswerBytes::of_compact_answer(&answer)?;
     let (_throttle_time, code) = (bytes.int32()?, bytes.int16()?);
     refuse("electing leaders", code, "", &[])?;
@@ -108,13 +109,16 @@ pub(super) enum NodeKind {
 /// The registered brokers, also those that are down (from 4.0 on); or, from a controller's own port, the registered
 /// controllers (from 3.7 on).
 pub(super) async fn registered(stream: &mut dyn Stream, kind: NodeKind) -> Result<Vec<BrokerId>, ProbeError> {
-    let mut request = CompactRequest::new();
-    request.int8(0); // without the operations that we may do
-    let request = match kind {
-        NodeKind::Broker => request.int8(1).int8(1).framed(DESCRIBE_CLUSTER, 2),
-        NodeKind::Controller => request.int8(2).framed(DESCRIBE_CLUSTER, 1),
+    const BROKERS: i8 = 1;
+    const CONTROLLERS: i8 = 2;
+    let begin = |version| {
+        Encoder::compact_request(DESCRIBE_CLUSTER, version).flag("include_cluster_authorized_operations", false)
     };
-    let answer = send_request(stream, &request).await?;
+    let request = match kind {
+        NodeKind::Broker => begin(2).int8("endpoint_type", BROKERS).flag("include_fenced_brokers", true),
+        NodeKind::Controller => begin(1).int8("endpoint_type", CONTROLLERS),
+    };
+    let answer = send_request(stream, &request.framed()?).await?;
     let mut bytes = accepted(&answer, "listing the registered nodes", &[])?;
     let (_kind, _cluster, _controller) = (bytes.int8()?, bytes.compact_text()?, bytes.int32()?);
     bytes.structures(|bytes| {
@@ -129,7 +133,7 @@ pub(super) async fn registered(stream: &mut dyn Stream, kind: NodeKind) -> Resul
 /// Removes a registration. A node that starts again registers anew.
 pub(super) async fn unregister(stream: &mut dyn Stream, kind: NodeKind, id: BrokerId) -> Result<(), ProbeError> {
     let key = if kind == NodeKind::Broker { UNREGISTER_BROKER } else { UNREGISTER_CONTROLLER };
-    let answer = send_request(stream, &CompactRequest::new().int32(id).framed(key, 0)).await?;
+    let answer = send_request(stream, &Encoder::compact_request(key, 0).int32("id", id).framed()?).await?;
     accepted(&answer, &format!("unregistering node {id}"), &[BROKER_NOT_REGISTERED]).map(drop)
 }
 

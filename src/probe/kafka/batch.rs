@@ -1,8 +1,8 @@
 //! A batch of messages as Kafka stores it (format 2), and the requests that read and write one. Its messages stay compressed.
 
-use super::configs::{count, text};
+use super::encoder::Encoder;
 use super::placement::PartitionId;
-use super::{AnswerBytes, framed, garbage, send_request};
+use super::{AnswerBytes, garbage, send_request};
 use crate::probe::answer::ProbeError;
 use crate::remote::Stream;
 
@@ -21,6 +21,8 @@ const COMPRESSION: i16 = 0b111;
 
 const FORMAT: i8 = 2;
 
+const READ_UNCOMMITTED: i8 = 0;
+
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct MessageBatch {
     first_offset: i64,
@@ -36,14 +38,23 @@ impl MessageBatch {
     /// The batch that has the message at `offset`, from the partition's leader.
     pub(super) async fn fetch(stream: &mut dyn Stream, from: &PartitionId, offset: i64) -> Result<Self, ProbeError> {
         // A broker sends its first batch whole, whatever the limit.
-        let (no_wait, one_byte, no_session) = (0i32.to_be_bytes(), 1i32.to_be_bytes(), 0i32.to_be_bytes());
-        let none = i32::from(NONE).to_be_bytes();
-        let uncommitted_too = [0];
-        let mut says = [&none[..], &no_wait, &one_byte, &one_byte, &uncommitted_too, &no_session, &none].concat();
-        one_partition(&mut says, from)?;
-        says.extend([&none[..], &offset.to_be_bytes(), &i64::from(NONE).to_be_bytes(), &one_byte].concat());
-        says.extend(0i32.to_be_bytes()); // no topics to forget
-        let batch = Self::read_fetched(&send_request(stream, &framed(FETCH.0, FETCH.1, &says)).await?, from)?;
+        let request = Encoder::request(FETCH.0, FETCH.1)
+            .int32("replica_id", NONE.into())
+            .int32("max_wait_ms", 0)
+            .int32("min_bytes", 1)
+            .int32("max_bytes", 1)
+            .int8("isolation_level", READ_UNCOMMITTED)
+            .int32("session_id", 0)
+            .int32("session_epoch", NONE.into());
+        let request = one_partition(request, from, |entry| {
+            entry
+                .int32("current_leader_epoch", NONE.into())
+                .int64("fetch_offset", offset)
+                .int64("log_start_offset", NONE.into())
+                .int32("partition_max_bytes", 1)
+        });
+        let answer = send_request(stream, &request.empty("forgotten_topics_data").framed()?).await?;
+        let batch = Self::read_fetched(&answer, from)?;
         let last_offset = batch.first_offset.saturating_add(batch.last_offset_delta.into());
         if !(batch.first_offset..=last_offset).contains(&offset) {
             return Err(ProbeError::Request(format!("{from} has no message at offset {offset}")));
@@ -82,35 +93,44 @@ impl MessageBatch {
 
     /// As a client without a producer's id writes it.
     fn bytes(&self) -> Result<Vec<u8>, ProbeError> {
-        let no_producer = NONE.to_be_bytes().repeat(8 + 2 + 4);
-        let (attributes, last) = (self.compression.to_be_bytes(), self.last_offset_delta.to_be_bytes());
-        let checked = [&attributes[..], &last, &self.times, &no_producer, &self.messages].concat();
-        let (no_epoch, checksum) = (i32::from(NONE).to_be_bytes(), crc32c(&checked).to_be_bytes());
-        let rest = [&no_epoch[..], &FORMAT.to_be_bytes(), &checksum, &checked].concat();
-        Ok([&0i64.to_be_bytes()[..], &count(rest.len())?.to_be_bytes(), &rest].concat())
+        let checked = Encoder::new()
+            .int16("attributes", self.compression)
+            .int32("last_offset_delta", self.last_offset_delta)
+            .raw("timestamps", &self.times)
+            .int64("producer_id", NONE.into())
+            .int16("producer_epoch", NONE.into())
+            .int32("base_sequence", NONE.into())
+            .raw("records", &self.messages)
+            .into_bytes()?;
+        let after_length = Encoder::new()
+            .int32("partition_leader_epoch", NONE.into())
+            .int8("magic", FORMAT)
+            .int32("crc", crc32c(&checked).cast_signed())
+            .raw("checked", &checked)
+            .into_bytes()?;
+        Encoder::new().int64("base_offset", 0).bytes("batch", &after_length).into_bytes()
     }
 
     /// Appends it at the partition's leader, and waits for all replicas that are in sync.
     pub(super) async fn produce(&self, stream: &mut dyn Stream, to: &PartitionId) -> Result<(), ProbeError> {
         const ALL_REPLICAS: i16 = -1;
         let batch = self.bytes()?;
-        let mut says = Vec::new();
-        text(&mut says, None)?; // no transaction
-        says.extend([&ALL_REPLICAS.to_be_bytes()[..], &COPIED_WITHIN.to_be_bytes()].concat());
-        one_partition(&mut says, to)?;
-        says.extend(count(batch.len())?.to_be_bytes());
-        says.extend(batch);
-        let answer = send_request(stream, &framed(PRODUCE.0, PRODUCE.1, &says)).await?;
+        let request = Encoder::request(PRODUCE.0, PRODUCE.1)
+            .optional_text("transactional_id", None)
+            .int16("acks", ALL_REPLICAS)
+            .int32("timeout_ms", COPIED_WITHIN);
+        let request = one_partition(request, to, |entry| entry.bytes("records", &batch));
+        let answer = send_request(stream, &request.framed()?).await?;
         accepted(&format!("writing to {to}"), code_of_one_partition(&mut AnswerBytes::of_answer(&answer)?)?)
     }
 }
 
-/// Begins a list with one topic, and one partition of it.
-pub(super) fn one_partition(says: &mut Vec<u8>, partition: &PartitionId) -> Result<(), ProbeError> {
-    says.extend(1i32.to_be_bytes());
-    text(says, Some(&partition.topic))?;
-    says.extend([1i32.to_be_bytes(), partition.number.to_be_bytes()].concat());
-    Ok(())
+/// Adds a list with one topic and one partition of it, whose further fields `write` adds.
+pub(super) fn one_partition(request: Encoder, id: &PartitionId, write: impl Fn(Encoder) -> Encoder) -> Encoder {
+    let partition = |partition: Encoder, number| write(partition.int32("partition_index", number));
+    request.structures("topics", [id], |topic, id| {
+        topic.text("name", &id.topic).structures("partitions", [id.number], partition)
+    })
 }
 
 /// Reads such a list of an answer, up to the partition's error code.

@@ -5,7 +5,8 @@
 //! repeated.
 
 use super::AnswerBytes;
-use super::{api_versions_request, framed, garbage, read_api_versions, send_request};
+use super::encoder::Encoder;
+use super::{api_versions_request, garbage, read_api_versions, send_request};
 use crate::probe::answer::ProbeError;
 use crate::remote::Stream;
 use serde_json::{Map, Value, json};
@@ -14,6 +15,10 @@ use std::time::Duration;
 
 /// Names with their new values; `None` resets a value that was set at runtime.
 pub(in super::super) type ConfigChanges = Vec<(String, Option<String>)>;
+
+pub(super) const DESCRIBE_CONFIGS: i16 = 32;
+const ALTER_CONFIGS: i16 = 33;
+const INCREMENTAL_ALTER_CONFIGS: i16 = 44;
 
 /// The resource types of a broker and of a topic.
 pub(super) const BROKER: i8 = 4;
@@ -90,7 +95,7 @@ pub(super) async fn exchange(
     let BrokerConfigs { id: broker, changes, for_all } = configs;
     let mut now = describe_broker(stream, broker).await?;
     if !changes.is_empty() {
-        let apis = read_api_versions(&send_request(stream, &api_versions_request()).await?)?;
+        let apis = read_api_versions(&send_request(stream, &api_versions_request()?).await?)?;
         let is_incremental = apis.get("44").is_some();
         let (target, source) = if *for_all { (ALL_BROKERS, SET_FOR_ALL) } else { (broker.as_str(), SET_FOR_BROKER) };
         // A broker prefers its own value to a new common one.
@@ -143,14 +148,10 @@ pub(super) async fn describe(
 
 /// `DescribeConfigs` v1, for all values.
 fn describe_request(kind: i8, names: &[&str]) -> Result<Vec<u8>, ProbeError> {
-    let mut says = count(names.len())?.to_be_bytes().to_vec();
-    for name in names {
-        says.extend(kind.to_be_bytes());
-        text(&mut says, Some(name))?;
-        says.extend((-1i32).to_be_bytes());
-    }
-    says.push(u8::from(kind == BROKER)); // with synonyms
-    Ok(framed(32, 1, &says))
+    Encoder::request(DESCRIBE_CONFIGS, 1)
+        .structures("resources", names, |entry, name| resource(entry, kind, name).null("configuration_keys"))
+        .flag("include_synonyms", kind == BROKER)
+        .framed()
 }
 
 /// Sets or resets what is named, and keeps everything else: `IncrementalAlterConfigs` v0.
@@ -160,22 +161,13 @@ pub(super) async fn alter(
     name: &str,
     changes: &ConfigChanges,
 ) -> Result<(), ProbeError> {
-    let mut says = resource(kind, name)?;
-    add_changes(&mut says, changes)?;
-    says.push(0); // not only validated
-    accepted(&send_request(stream, &framed(44, 0, &says)).await?)
+    accepted(&send_request(stream, &alter_request(kind, &[(name, changes)])?).await?)
 }
 
 /// The same for several topics. One that does not exist is left out.
 pub(super) async fn alter_topics(stream: &mut dyn Stream, topics: &[(&str, ConfigChanges)]) -> Result<(), ProbeError> {
-    let mut says = count(topics.len())?.to_be_bytes().to_vec();
-    for (topic, changes) in topics {
-        says.extend(TOPIC.to_be_bytes());
-        text(&mut says, Some(topic))?;
-        add_changes(&mut says, changes)?;
-    }
-    says.push(0); // not only validated
-    let answer = send_request(stream, &framed(44, 0, &says)).await?;
+    let topics: Vec<_> = topics.iter().map(|(topic, changes)| (*topic, changes)).collect();
+    let answer = send_request(stream, &alter_request(TOPIC, &topics)?).await?;
     let (mut bytes, count) = resources(&answer)?;
     for _ in 0..count {
         let (code, why, _kind, topic) = (bytes.int16()?, bytes.text()?, bytes.int8()?, bytes.text()?);
@@ -186,14 +178,19 @@ pub(super) async fn alter_topics(stream: &mut dyn Stream, topics: &[(&str, Confi
     Ok(())
 }
 
-fn add_changes(says: &mut Vec<u8>, changes: &ConfigChanges) -> Result<(), ProbeError> {
-    says.extend(count(changes.len())?.to_be_bytes());
-    for (name, value) in changes {
-        text(says, Some(name))?;
-        says.push(u8::from(value.is_none()));
-        text(says, value.as_deref())?;
-    }
-    Ok(())
+fn alter_request(kind: i8, resources: &[(&str, &ConfigChanges)]) -> Result<Vec<u8>, ProbeError> {
+    const SET: i8 = 0;
+    const DELETE: i8 = 1;
+    let config = |config: Encoder, (name, value): &(String, Option<String>)| {
+        let operation = if value.is_some() { SET } else { DELETE };
+        config.text("name", name).int8("config_operation", operation).optional_text("value", value.as_deref())
+    };
+    Encoder::request(INCREMENTAL_ALTER_CONFIGS, 0)
+        .structures("resources", resources, |entry, (name, changes)| {
+            resource(entry, kind, name).structures("configs", *changes, config)
+        })
+        .flag("validate_only", false)
+        .framed()
 }
 
 /// `AlterConfigs` v0: all values that are set at runtime after the change.
@@ -207,35 +204,18 @@ fn full_request(broker: &str, changes: &ConfigChanges, now: &RuntimeValues<'_>) 
         all.insert(name, value.ok_or_else(lost)?);
     }
     all.extend(changes.iter().filter_map(|(name, value)| Some((name.as_str(), value.as_deref()?))));
-    let mut says = resource(BROKER, broker)?;
-    says.extend(count(all.len())?.to_be_bytes());
-    for (name, value) in all {
-        text(&mut says, Some(name))?;
-        text(&mut says, Some(value))?;
-    }
-    says.push(0); // not only validated
-    Ok(framed(33, 0, &says))
+    let config = |config: Encoder, (name, value): (&&str, &&str)| config.text("name", name).text("value", value);
+    Encoder::request(ALTER_CONFIGS, 0)
+        .structures("resources", [broker], |entry, name| {
+            resource(entry, BROKER, name).structures("configs", &all, config)
+        })
+        .flag("validate_only", false)
+        .framed()
 }
 
-/// An array of one: a broker or a topic.
-fn resource(kind: i8, name: &str) -> Result<Vec<u8>, ProbeError> {
-    let mut says = 1i32.to_be_bytes().to_vec();
-    says.extend(kind.to_be_bytes());
-    text(&mut says, Some(name))?;
-    Ok(says)
-}
-
-pub(super) fn count(length: usize) -> Result<i32, ProbeError> {
-    i32::try_from(length).map_err(|_| ProbeError::Request("too many values".to_owned()))
-}
-
-/// A text, or none.
-pub(super) fn text(says: &mut Vec<u8>, text: Option<&str>) -> Result<(), ProbeError> {
-    let length = text.map_or(Ok(-1), |text| i16::try_from(text.len()));
-    let length = length.map_err(|_| ProbeError::Request("a value of more than 32767 bytes".to_owned()))?;
-    says.extend(length.to_be_bytes());
-    says.extend(text.unwrap_or_default().as_bytes());
-    Ok(())
+/// Begins the entry of a broker or a topic.
+pub(super) fn resource(entry: Encoder, kind: i8, name: &str) -> Encoder {
+    entry.int8("resource_type", kind).text("resource_name", name)
 }
 
 /// Reads the beginning of an answer. Returns the rest, and the number of resources in it.

@@ -1,6 +1,6 @@
 //! The requests for credentials of SCRAM (from 2.7 on). The broker gets a salted hash, and never the password.
 
-use super::compact::CompactRequest;
+use super::encoder::Encoder;
 use super::sasl::{ScramMechanism, random_bytes};
 use super::{AnswerBytes, garbage, send_request};
 use crate::inventory::printable;
@@ -33,7 +33,8 @@ pub(super) type ExistingAccounts = BTreeMap<String, Vec<Credential>>;
 
 /// All accounts.
 pub(super) async fn describe(stream: &mut dyn Stream) -> Result<ExistingAccounts, ProbeError> {
-    read_accounts(&send_request(stream, &CompactRequest::new().null().framed(DESCRIBE_CREDENTIALS, 0)).await?)
+    let request = Encoder::compact_request(DESCRIBE_CREDENTIALS, 0).null("users").framed()?;
+    read_accounts(&send_request(stream, &request).await?)
 }
 
 fn read_accounts(answer: &[u8]) -> Result<ExistingAccounts, ProbeError> {
@@ -62,16 +63,24 @@ pub(super) async fn set(
 ) -> Result<(), ProbeError> {
     let (Credential { mechanism, rounds }, salt) = (credential, random_bytes()?);
     let salted = mechanism.salted(password, &salt, NonZeroU32::new(rounds).unwrap_or(NonZeroU32::MIN));
-    let mut request = CompactRequest::new();
-    request.length(0).length(1).text(name).int8(mechanism.number()).int32(rounds.cast_signed());
-    request.bytes(&salt).bytes(&salted).end();
-    accepted(&send_request(stream, &request.framed(ALTER_CREDENTIALS, 0)).await?)
+    let upsertion = |entry: Encoder, name| {
+        let entry = of_account(entry, name, mechanism).int32("iterations", rounds.cast_signed());
+        entry.bytes("salt", &salt).bytes("salted_password", &salted)
+    };
+    let request =
+        Encoder::compact_request(ALTER_CREDENTIALS, 0).empty("deletions").structures("upsertions", [name], upsertion);
+    accepted(&send_request(stream, &request.framed()?).await?)
 }
 
 pub(super) async fn delete(stream: &mut dyn Stream, name: &str, mechanism: ScramMechanism) -> Result<(), ProbeError> {
-    let mut request = CompactRequest::new();
-    request.length(1).text(name).int8(mechanism.number()).end().length(0);
-    accepted(&send_request(stream, &request.framed(ALTER_CREDENTIALS, 0)).await?)
+    let request = Encoder::compact_request(ALTER_CREDENTIALS, 0)
+        .structures("deletions", [name], |entry, name| of_account(entry, name, mechanism))
+        .empty("upsertions");
+    accepted(&send_request(stream, &request.framed()?).await?)
+}
+
+fn of_account(entry: Encoder, name: &str, mechanism: ScramMechanism) -> Encoder {
+    entry.text("name", name).int8("mechanism", mechanism.number().cast_signed())
 }
 
 fn accepted(answer: &[u8]) -> Result<(), ProbeError> {

@@ -1,7 +1,7 @@
 //! `DescribeLogDirs` without topics: whether each log folder of a broker is online, and the room on its disk.
 
-use super::compact::CompactRequest;
-use super::{AnswerBytes, framed, garbage, newest_version, send_request};
+use super::encoder::Encoder;
+use super::{AnswerBytes, garbage, newest_version, send_request};
 use crate::probe::answer::ProbeError;
 use crate::remote::Stream;
 use serde_json::{Value, json};
@@ -16,11 +16,11 @@ pub(super) async fn exchange(stream: &mut dyn Stream, apis: &Value) -> Result<Ve
     match newest_version(apis, DESCRIBE_LOG_DIRS) {
         None => Ok(Vec::new()),
         Some(newest) if newest >= WITH_SIZES.into() => {
-            let request = CompactRequest::new().length(0).end().framed(DESCRIBE_LOG_DIRS, WITH_SIZES);
+            let request = Encoder::compact_request(DESCRIBE_LOG_DIRS, WITH_SIZES).empty("topics").framed()?;
             read_with_sizes(&send_request(stream, &request).await?)
         }
         Some(newest) => {
-            let request = framed(DESCRIBE_LOG_DIRS, i16::from(newest > 0), &0i32.to_be_bytes());
+            let request = Encoder::request(DESCRIBE_LOG_DIRS, i16::from(newest > 0)).empty("topics").framed()?;
             read_without_sizes(&send_request(stream, &request).await?)
         }
     }

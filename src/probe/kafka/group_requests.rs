@@ -1,10 +1,9 @@
 //! The requests about consumer groups. A broker answers them for the groups that it coordinates. Brokers from 0.10.2 on
 //! understand these versions.
 
-use super::compact::CompactRequest;
-use super::configs::{count, text};
+use super::encoder::Encoder;
 use super::offsets::ByPartition;
-use super::{AnswerBytes, framed, garbage, newest_version, read_answer, send_request, write_requests};
+use super::{AnswerBytes, garbage, newest_version, read_answer, send_request, write_requests};
 use crate::probe::answer::ProbeError;
 use crate::remote::Stream;
 use serde_json::Value;
@@ -45,11 +44,11 @@ pub(super) struct GroupMembers {
 pub(super) async fn list(stream: &mut dyn Stream, apis: &Value) -> Result<Vec<(String, Option<String>)>, ProbeError> {
     let has_states = newest_version(apis, LIST_GROUPS) >= Some(WITH_STATES.into());
     let request = if has_states {
-        CompactRequest::new().length(0).framed(LIST_GROUPS, WITH_STATES)
+        Encoder::compact_request(LIST_GROUPS, WITH_STATES).empty("states_filter")
     } else {
-        framed(LIST_GROUPS, 0, &[])
+        Encoder::request(LIST_GROUPS, 0)
     };
-    read_list(&send_request(stream, &request).await?, has_states)
+    read_list(&send_request(stream, &request.framed()?).await?, has_states)
 }
 
 fn read_list(answer: &[u8], has_states: bool) -> Result<Vec<(String, Option<String>)>, ProbeError> {
@@ -80,9 +79,8 @@ pub(super) async fn describe(
 ) -> Result<BTreeMap<String, GroupMembers>, ProbeError> {
     let mut described = BTreeMap::new();
     for some in groups.chunks(AT_ONCE) {
-        let mut says = count(some.len())?.to_be_bytes().to_vec();
-        some.iter().try_for_each(|group| text(&mut says, Some(group)))?;
-        described.extend(read_members(&send_request(stream, &framed(DESCRIBE_GROUPS, 0, &says)).await?)?);
+        let request = Encoder::request(DESCRIBE_GROUPS, 0).texts("groups", some).framed()?;
+        described.extend(read_members(&send_request(stream, &request).await?)?);
     }
     Ok(described)
 }
@@ -117,10 +115,7 @@ pub(super) async fn committed(
     for some in groups.chunks(AT_ONCE) {
         let mut requests = Vec::new();
         for group in some {
-            let mut says = Vec::new();
-            text(&mut says, Some(group))?;
-            says.extend((-1i32).to_be_bytes()); // all topics
-            requests.extend(framed(OFFSET_FETCH, 2, &says));
+            requests.extend(Encoder::request(OFFSET_FETCH, 2).text("group_id", group).null("topics").framed()?);
         }
         write_requests(stream, &requests).await?;
         for _ in some {

@@ -1,21 +1,20 @@
 //! `body.limits`: reads the limits that a broker and its topics have (since 1.1), and what stricter ones would delete.
 
-use super::configs::{BROKER, TOPIC, UNKNOWN_TOPIC, count, text};
+use super::configs::{BROKER, DESCRIBE_CONFIGS, TOPIC, UNKNOWN_TOPIC, resource};
+use super::encoder::Encoder;
 use super::metadata::{ClusterMetadata, PartitionRow};
 use super::offsets::{self, PartitionNumbers};
 use super::stricter::{
     BYTES, DeclaredLimits, MINIMUM, POLICY, StricterLimit, TIME, ValueInForce, ValuesInForce, WHOLE_TOPIC,
 };
 use super::topics::setting_text;
-use super::{AnswerBytes, framed, garbage, send_request};
+use super::{AnswerBytes, garbage, send_request};
 use crate::model::GivenMetadata;
 use crate::probe::answer::ProbeError;
 use crate::remote::Stream;
 use serde_json::{Map, Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{SystemTime, UNIX_EPOCH};
-
-const DESCRIBE_CONFIGS: i16 = 32;
 
 /// The sources of values that were set for a topic, for one running broker, or for all of them.
 const SET_FOR_TOPIC: &[i8] = &[1];
@@ -99,16 +98,11 @@ pub(super) async fn describe(
     if names.is_empty() {
         return Ok(BTreeMap::new());
     }
-    let mut says = count(names.len())?.to_be_bytes().to_vec();
-    for name in names {
-        says.extend(kind.to_be_bytes());
-        text(&mut says, Some(name))?;
-        says.extend(count(keys.len())?.to_be_bytes());
-        keys.iter().try_for_each(|key| text(&mut says, Some(key)))?;
-    }
-    says.push(0); // without synonyms
+    let request = Encoder::request(DESCRIBE_CONFIGS, 1)
+        .structures("resources", names, |entry, name| resource(entry, kind, name).texts("configuration_keys", keys))
+        .flag("include_synonyms", false);
     let set_sources = if kind == TOPIC { SET_FOR_TOPIC } else { SET_FOR_BROKERS };
-    read_values(&send_request(stream, &framed(DESCRIBE_CONFIGS, 1, &says)).await?, set_sources)
+    read_values(&send_request(stream, &request.framed()?).await?, set_sources)
 }
 
 fn read_values(bytes: &[u8], set_sources: &[i8]) -> Result<BTreeMap<String, ValuesInForce>, ProbeError> {

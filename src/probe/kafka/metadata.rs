@@ -1,8 +1,9 @@
 //! `Metadata`: the live brokers, and the replicas of partitions.
 
-use super::configs::{UNKNOWN_TOPIC, count, text};
+use super::configs::UNKNOWN_TOPIC;
+use super::encoder::Encoder;
 use super::placement::{BrokerId, PartitionId};
-use super::{AnswerBytes, METADATA, framed, garbage, send_request};
+use super::{AnswerBytes, METADATA, garbage, send_request};
 use crate::expr::{RowShape, SharedValue};
 use crate::probe::answer::{AnswerLimit, MAX_PARTITIONS, ProbeError};
 use crate::remote::Stream;
@@ -59,13 +60,13 @@ pub(super) struct PartitionRow {
 impl ClusterMetadata {
     /// With all topics: about 42 bytes for each partition.
     pub(super) async fn fetch(stream: &mut dyn Stream) -> Result<Self, ProbeError> {
-        let request = framed(METADATA, EVERY_BROKER, &(-1i32).to_be_bytes());
+        let request = Encoder::request(METADATA, EVERY_BROKER).null("topics").framed()?;
         Self::read(&send_request(stream, &request).await?, EVERY_BROKER)
     }
 
     /// The same without topics.
     pub(super) async fn fetch_brokers(stream: &mut dyn Stream) -> Result<Self, ProbeError> {
-        let request = framed(METADATA, EVERY_BROKER, &0i32.to_be_bytes());
+        let request = Encoder::request(METADATA, EVERY_BROKER).empty("topics").framed()?;
         Self::read(&send_request(stream, &request).await?, EVERY_BROKER)
     }
 
@@ -77,10 +78,9 @@ impl ClusterMetadata {
         if topics.is_empty() {
             return Ok(Vec::new());
         }
-        let mut says = count(topics.len())?.to_be_bytes().to_vec();
-        topics.iter().try_for_each(|topic| text(&mut says, Some(topic)))?;
-        says.push(0); // none is created
-        let mut rows = Self::read(&send_request(stream, &framed(METADATA, BY_NAME, &says)).await?, BY_NAME)?.partitions;
+        let request =
+            Encoder::request(METADATA, BY_NAME).texts("topics", topics).flag("allow_auto_topic_creation", false);
+        let mut rows = Self::read(&send_request(stream, &request.framed()?).await?, BY_NAME)?.partitions;
         rows.retain(|row| row.id.number >= 0 || !NOT_LISTED.contains(&row.error));
         Ok(rows)
     }
@@ -139,7 +139,7 @@ impl ClusterMetadata {
         self.partitions.iter().map(|row| FIELDS.len() + row.replicas.len() + row.in_sync.len()).sum()
     }
 
-    /// As the fields of `body` in `docs/modules.md`. Partitions that were not asked for are missing: an empty list would
+    /// As the fields of `body` in `docs/module-gates.md`. Partitions that were not asked for are missing: an empty list would
     /// look healthy.
     pub(super) fn into_fields(self, with_partitions: bool, minimums: &TopicMinimums) -> Vec<(String, SharedValue)> {
         let broker = |one: &LiveBroker| json!({"id": one.id, "host": one.host, "port": one.port});

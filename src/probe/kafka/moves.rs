@@ -89,7 +89,7 @@ impl MoveSurvey {
         MovePlan::new(&self.partitions, &self.goal)
     }
 
-    /// As `body.moves` of `docs/modules.md`.
+    /// As `body.moves` of `docs/module-gates.md`.
     pub(super) fn body(&self, plan: &MovePlan<'_>) -> Value {
         let brokers = |ids: &[BrokerId]| ids.iter().map(ToString::to_string).collect::<Vec<_>>().join(",");
         let planned = plan

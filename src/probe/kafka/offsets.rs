@@ -1,8 +1,8 @@
 //! How much a broker has in the partitions that it leads: messages by their age (`ListOffsets`), and bytes
 //! (`DescribeLogDirs`, brokers since 2.0).
 
-use super::configs::{count, text};
-use super::{AnswerBytes, framed, send_request};
+use super::encoder::Encoder;
+use super::{AnswerBytes, send_request};
 use crate::probe::answer::ProbeError;
 use crate::remote::Stream;
 use std::collections::BTreeMap;
@@ -65,9 +65,7 @@ async fn offsets_for(
     partitions: &PartitionNumbers<'_>,
     which: i64,
 ) -> Result<ByPartition, ProbeError> {
-    let mut says = asker.to_be_bytes().to_vec();
-    list(&mut says, partitions, &which.to_be_bytes())?;
-    let answer = send_request(stream, &framed(LIST_OFFSETS, 1, &says)).await?;
+    let answer = send_request(stream, &offsets_request(asker, partitions, which)?).await?;
     let mut ends = ByPartition::new();
     AnswerBytes::of_answer(&answer)?.array(|bytes| {
         let topic = bytes.text()?;
@@ -95,9 +93,7 @@ async fn offsets(
     partitions: &PartitionNumbers<'_>,
     time: i64,
 ) -> Result<ByPartition, ProbeError> {
-    let mut says = CLIENT.to_be_bytes().to_vec();
-    list(&mut says, partitions, &time.to_be_bytes())?;
-    read_offsets(&send_request(stream, &framed(LIST_OFFSETS, 1, &says)).await?)
+    read_offsets(&send_request(stream, &offsets_request(CLIENT, partitions, time)?).await?)
 }
 
 fn read_offsets(bytes: &[u8]) -> Result<ByPartition, ProbeError> {
@@ -122,9 +118,10 @@ pub(super) async fn bytes_beyond(
     partitions: &PartitionNumbers<'_>,
     limit: i64,
 ) -> Result<i64, ProbeError> {
-    let mut says = Vec::new();
-    list(&mut says, partitions, &[])?;
-    let sizes = read_sizes(&send_request(stream, &framed(DESCRIBE_LOG_DIRS, 1, &says)).await?)?;
+    let request = Encoder::request(DESCRIBE_LOG_DIRS, 1).structures("topics", partitions, |topic, (name, numbers)| {
+        topic.text("topic", name).numbers("partitions", numbers)
+    });
+    let sizes = read_sizes(&send_request(stream, &request.framed()?).await?)?;
     Ok(sizes.values().map(|size| size.saturating_sub(limit).max(0)).fold(0, i64::saturating_add))
 }
 
@@ -151,18 +148,15 @@ fn read_sizes(bytes: &[u8]) -> Result<ByPartition, ProbeError> {
     Ok(sizes)
 }
 
-/// Topics with their partitions, each followed by `more`.
-fn list(says: &mut Vec<u8>, partitions: &PartitionNumbers<'_>, more: &[u8]) -> Result<(), ProbeError> {
-    says.extend(count(partitions.len())?.to_be_bytes());
-    for (topic, numbers) in partitions {
-        text(says, Some(topic))?;
-        says.extend(count(numbers.len())?.to_be_bytes());
-        for number in numbers {
-            says.extend(number.to_be_bytes());
-            says.extend(more);
-        }
-    }
-    Ok(())
+fn offsets_request(asker: i32, partitions: &PartitionNumbers<'_>, time: i64) -> Result<Vec<u8>, ProbeError> {
+    let partition =
+        |partition: Encoder, number: &i32| partition.int32("partition_index", *number).int64("timestamp", time);
+    Encoder::request(LIST_OFFSETS, 1)
+        .int32("replica_id", asker)
+        .structures("topics", partitions, |topic, (name, numbers)| {
+            topic.text("name", name).structures("partitions", numbers, partition)
+        })
+        .framed()
 }
 
 fn int64(bytes: &mut AnswerBytes<'_>) -> Result<i64, ProbeError> {

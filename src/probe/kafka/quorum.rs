@@ -1,7 +1,7 @@
 //! The quorum of controllers in a service without ZooKeeper: its leader, and how long its members have been silent
 //! or behind. Any broker passes the request on to the leader.
 
-use super::compact::CompactRequest;
+use super::encoder::Encoder;
 use super::{AnswerBytes, garbage, newest_version, send_request};
 use crate::probe::answer::ProbeError;
 use crate::remote::Stream;
@@ -29,12 +29,14 @@ pub(super) async fn read(stream: &mut dyn Stream, apis: &Value) -> Result<Value,
     if newest_version(apis, DESCRIBE_QUORUM).is_none_or(|newest| newest < i64::from(VERSION)) {
         return Ok(Value::Null);
     }
-    read_quorum(&send_request(stream, &request()).await?)
+    read_quorum(&send_request(stream, &request()?).await?)
 }
 
 /// One topic with one partition.
-fn request() -> Vec<u8> {
-    CompactRequest::new().length(1).text(TOPIC).length(1).int32(0).end().end().framed(DESCRIBE_QUORUM, VERSION)
+fn request() -> Result<Vec<u8>, ProbeError> {
+    let partition = |partition: Encoder, number| partition.int32("partition_index", number);
+    let topic = |topic: Encoder, name| topic.text("topic_name", name).structures("partitions", [0], partition);
+    Encoder::compact_request(DESCRIBE_QUORUM, VERSION).structures("topics", [TOPIC], topic).framed()
 }
 
 fn read_quorum(bytes: &[u8]) -> Result<Value, ProbeError> {

@@ -2,7 +2,8 @@
 
 use super::super::answer::ProbeError;
 use super::super::connection::{ConnectionWay, Credentials};
-use super::{AnswerBytes, framed, garbage, send_request};
+use super::encoder::Encoder;
+use super::{AnswerBytes, garbage, send_request};
 use crate::model::Hidden;
 use crate::remote::Stream;
 use data_encoding::BASE64;
@@ -96,9 +97,7 @@ async fn scram_login(
 }
 
 async fn choose_mechanism(stream: &mut dyn Stream, name: &str) -> Result<(), ProbeError> {
-    let mut body = i16::try_from(name.len()).unwrap_or_default().to_be_bytes().to_vec();
-    body.extend(name.as_bytes());
-    let answer = send_request(stream, &framed(HANDSHAKE, 1, &body)).await?;
+    let answer = send_request(stream, &Encoder::request(HANDSHAKE, 1).text("mechanism", name).framed()?).await?;
     if AnswerBytes::of_answer(&answer)?.int16()? != 0 {
         return Err(ProbeError::Unknown(format!("it does not accept a login with SASL {name}")));
     }
@@ -107,9 +106,7 @@ async fn choose_mechanism(stream: &mut dyn Stream, name: &str) -> Result<(), Pro
 
 /// Sends one message of the mechanism, and returns the broker's.
 async fn authenticate(stream: &mut dyn Stream, token: &[u8]) -> Result<String, LoginFailure> {
-    let length = i32::try_from(token.len()).map_err(|_| garbage("the password is too long"))?;
-    let body = [&length.to_be_bytes()[..], token].concat();
-    let answer = send_request(stream, &framed(AUTHENTICATE, 0, &body)).await?;
+    let answer = send_request(stream, &Encoder::request(AUTHENTICATE, 0).bytes("auth_bytes", token).framed()?).await?;
     let mut bytes = AnswerBytes::of_answer(&answer)?;
     // The broker's explanation is left out: it could repeat what we sent.
     let (code, _why) = (bytes.int16()?, bytes.text()?);

@@ -5,13 +5,13 @@
 //! of assignment: with a cooperative one a member can keep its partitions, and its positions in them.
 
 use super::batch::{MessageBatch, accepted, code_of_one_partition, one_partition};
-use super::configs::text;
+use super::encoder::Encoder;
 use super::group_requests;
 use super::metadata::ClusterMetadata;
 use super::peers::BrokerPeers;
 use super::placement::{BrokerId, PartitionId};
 use super::stalled::MessagePlace;
-use super::{AnswerBytes, framed, send_request};
+use super::{AnswerBytes, send_request};
 use crate::probe::answer::ProbeError;
 use crate::remote::Stream;
 use serde::Deserialize;
@@ -91,9 +91,7 @@ async fn open(cluster: &ClusterMetadata, peers: &BrokerPeers<'_>, id: BrokerId) 
 }
 
 async fn find_coordinator(stream: &mut dyn Stream, group: &str) -> Result<BrokerId, ProbeError> {
-    let mut says = Vec::new();
-    text(&mut says, Some(group))?;
-    let answer = send_request(stream, &framed(FIND_COORDINATOR, 0, &says)).await?;
+    let answer = send_request(stream, &Encoder::request(FIND_COORDINATOR, 0).text("key", group).framed()?).await?;
     let mut bytes = AnswerBytes::of_answer(&answer)?;
     accepted(&format!("finding the coordinator of {group}"), bytes.int16()?)?;
     bytes.int32()
@@ -118,10 +116,8 @@ async fn move_offset(
 async fn remove_members(coordinator: &mut dyn Stream, group: &str) -> Result<(), ProbeError> {
     let described = group_requests::describe(coordinator, &[group]).await?;
     for member in described.into_values().flat_map(|described| described.members) {
-        let mut says = Vec::new();
-        text(&mut says, Some(group))?;
-        text(&mut says, Some(&member))?;
-        let answer = send_request(coordinator, &framed(LEAVE_GROUP, 0, &says)).await?;
+        let request = Encoder::request(LEAVE_GROUP, 0).text("group_id", group).text("member_id", &member);
+        let answer = send_request(coordinator, &request.framed()?).await?;
         let code = AnswerBytes::of_answer(&answer)?.int16()?;
         if code != UNKNOWN_MEMBER {
             accepted(&format!("removing a member of {group}"), code)?;
@@ -137,15 +133,16 @@ async fn commit(
     partition: &PartitionId,
     offset: i64,
 ) -> Result<i16, ProbeError> {
-    let (no_generation, no_member, usual_retention) = (-1i32, "", -1i64);
-    let mut says = Vec::new();
-    text(&mut says, Some(group))?;
-    says.extend(no_generation.to_be_bytes());
-    text(&mut says, Some(no_member))?;
-    says.extend(usual_retention.to_be_bytes());
-    one_partition(&mut says, partition)?;
-    says.extend(offset.to_be_bytes());
-    text(&mut says, None)?; // no note
-    let answer = send_request(coordinator, &framed(OFFSET_COMMIT, 2, &says)).await?;
+    const NO_GENERATION: i32 = -1;
+    const USUAL_RETENTION: i64 = -1;
+    let request = Encoder::request(OFFSET_COMMIT, 2)
+        .text("group_id", group)
+        .int32("generation_id", NO_GENERATION)
+        .text("member_id", "")
+        .int64("retention_time_ms", USUAL_RETENTION);
+    let request = one_partition(request, partition, |entry| {
+        entry.int64("committed_offset", offset).optional_text("committed_metadata", None)
+    });
+    let answer = send_request(coordinator, &request.framed()?).await?;
     code_of_one_partition(&mut AnswerBytes::of_answer(&answer)?)
 }

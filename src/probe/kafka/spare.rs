@@ -1,19 +1,14 @@
 //! How many copies each partition can lose before its topic rejects writes: its replicas minus `min.insync.replicas`.
 //! Each topic may have its own minimum, so the values of all topics are read; any broker knows them.
 
-use super::configs::{count, text};
+use super::configs::{DESCRIBE_CONFIGS, TOPIC, resource};
+use super::encoder::Encoder;
 use super::metadata::{PartitionRow, TopicMinimums};
-use super::{AnswerBytes, framed, newest_version, send_request};
+use super::{AnswerBytes, newest_version, send_request};
 use crate::probe::answer::ProbeError;
 use crate::remote::Stream;
 use serde_json::Value;
 use std::collections::BTreeSet;
-
-/// The number of the request.
-const DESCRIBE_CONFIGS: i16 = 32;
-
-/// The resource type of a topic.
-const TOPIC: i8 = 2;
 
 const MINIMUM: &str = "min.insync.replicas";
 
@@ -33,17 +28,11 @@ pub(super) async fn minimums(
 
 /// `DescribeConfigs`: one value of each topic. Brokers before 1.1 know only version 0, and those from 4.0 on do not.
 fn read_request(topics: &BTreeSet<&str>, has_synonyms: bool) -> Result<Vec<u8>, ProbeError> {
-    let mut says = count(topics.len())?.to_be_bytes().to_vec();
-    for topic in topics {
-        says.extend(TOPIC.to_be_bytes());
-        text(&mut says, Some(topic))?;
-        says.extend(1i32.to_be_bytes());
-        text(&mut says, Some(MINIMUM))?;
-    }
-    if has_synonyms {
-        says.push(0); // leave them out
-    }
-    Ok(framed(DESCRIBE_CONFIGS, i16::from(has_synonyms), &says))
+    let request =
+        Encoder::request(DESCRIBE_CONFIGS, i16::from(has_synonyms)).structures("resources", topics, |entry, topic| {
+            resource(entry, TOPIC, topic).texts("configuration_keys", &[MINIMUM])
+        });
+    if has_synonyms { request.flag("include_synonyms", false) } else { request }.framed()
 }
 
 /// The minimum of each topic. A topic that was just deleted has an error instead.
@@ -74,7 +63,7 @@ fn read_minimums(bytes: &[u8], has_synonyms: bool) -> Result<TopicMinimums, Prob
 mod tests {
     use super::{MINIMUM, PartitionRow, TopicMinimums, minimums};
     use crate::probe::kafka::CORRELATION;
-    use crate::probe::kafka::configs::text;
+    use crate::probe::kafka::encoder::add_text;
     use crate::probe::kafka::placement::PartitionId;
     use serde_json::json;
     use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
@@ -86,13 +75,13 @@ mod tests {
         bytes.extend(i32::try_from(topics.len()).unwrap().to_be_bytes());
         for (topic, code, least) in topics {
             bytes.extend(code.to_be_bytes());
-            text(&mut bytes, None).unwrap();
+            add_text(&mut bytes, None);
             bytes.push(2);
-            text(&mut bytes, Some(topic)).unwrap();
+            add_text(&mut bytes, Some(topic));
             bytes.extend(i32::from(*code == 0).to_be_bytes());
             if *code == 0 {
-                text(&mut bytes, Some(MINIMUM)).unwrap();
-                text(&mut bytes, Some(least)).unwrap();
+                add_text(&mut bytes, Some(MINIMUM));
+                add_text(&mut bytes, Some(least));
                 bytes.extend([0, 5, 0]);
                 bytes.extend(0i32.to_be_bytes());
             }

@@ -1,9 +1,10 @@
 //! Declared topics: what differs from them, and the changes that make them so (brokers since 2.3).
 
 use super::super::answer::ProbeError;
-use super::configs::{ConfigChanges, Entries, TOPIC, alter, count, describe, text};
+use super::configs::{ConfigChanges, Entries, TOPIC, alter, describe};
+use super::encoder::Encoder;
 use super::metadata::{ClusterMetadata, PartitionRow};
-use super::{AnswerBytes, framed, send_request};
+use super::{AnswerBytes, send_request};
 use crate::remote::Stream;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
@@ -154,41 +155,34 @@ impl DeclaredTopics {
 
     /// `CreateTopics` v2, for one topic.
     fn create_request(&self, topic: &DeclaredTopic) -> Result<Vec<u8>, ProbeError> {
-        let mut says = 1i32.to_be_bytes().to_vec();
-        text(&mut says, Some(&topic.name))?;
-        says.extend(topic.partitions.unwrap_or(self.partitions).to_be_bytes());
-        says.extend(topic.replicas.unwrap_or(self.replicas).to_be_bytes());
-        says.extend(0i32.to_be_bytes()); // the controller places the copies
         let settings: Vec<(&String, String)> =
             topic.settings.iter().filter_map(|(name, value)| Some((name, setting_text(value)?))).collect();
-        says.extend(count(settings.len())?.to_be_bytes());
-        for (name, value) in settings {
-            text(&mut says, Some(name))?;
-            text(&mut says, Some(&value))?;
-        }
-        says.extend(WITHIN.to_be_bytes());
-        says.push(0); // not only validated
-        Ok(framed(CREATE_TOPICS, 2, &says))
+        let entry = |entry: Encoder, topic: &DeclaredTopic| {
+            entry
+                .text("name", &topic.name)
+                .int32("num_partitions", topic.partitions.unwrap_or(self.partitions))
+                .int16("replication_factor", topic.replicas.unwrap_or(self.replicas))
+                .empty("assignments") // the controller places the copies
+                .structures("configs", &settings, |config, (name, value)| {
+                    config.text("name", name).text("value", value)
+                })
+        };
+        let request = Encoder::request(CREATE_TOPICS, 2).structures("topics", [topic], entry);
+        request.int32("timeout_ms", WITHIN).flag("validate_only", false).framed()
     }
 }
 
 /// `CreatePartitions` v0, for one topic.
 fn partitions_request(topic: &str, partitions: i32) -> Result<Vec<u8>, ProbeError> {
-    let mut says = 1i32.to_be_bytes().to_vec();
-    text(&mut says, Some(topic))?;
-    says.extend(partitions.to_be_bytes());
-    says.extend((-1i32).to_be_bytes()); // the controller places the copies
-    says.extend(WITHIN.to_be_bytes());
-    says.push(0); // not only validated
-    Ok(framed(CREATE_PARTITIONS, 0, &says))
+    // Without assignments the controller places the copies.
+    let entry = |entry: Encoder, name| entry.text("name", name).int32("count", partitions).null("assignments");
+    let request = Encoder::request(CREATE_PARTITIONS, 0).structures("topics", [topic], entry);
+    request.int32("timeout_ms", WITHIN).flag("validate_only", false).framed()
 }
 
 /// `DeleteTopics` v1, for one topic.
 fn delete_request(topic: &str) -> Result<Vec<u8>, ProbeError> {
-    let mut says = 1i32.to_be_bytes().to_vec();
-    text(&mut says, Some(topic))?;
-    says.extend(WITHIN.to_be_bytes());
-    Ok(framed(DELETE_TOPICS, 1, &says))
+    Encoder::request(DELETE_TOPICS, 1).texts("topic_names", &[topic]).int32("timeout_ms", WITHIN).framed()
 }
 
 /// Checks the answer to a request about one topic. An error that means that it is done already is none.

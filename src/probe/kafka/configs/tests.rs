@@ -1,8 +1,9 @@
 //! Requests to a stand-in for a broker, which gives prepared answers.
 
-use super::{BrokerConfigs, ConfigChanges, exchange, full_request, read_entries, text};
+use super::{BrokerConfigs, ConfigChanges, exchange, full_request, read_entries};
 use crate::probe::answer::ProbeError;
 use crate::probe::kafka::CORRELATION;
+use crate::probe::kafka::encoder::add_text;
 use serde_json::json;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, DuplexStream};
 
@@ -14,9 +15,9 @@ fn head(code: i16) -> Vec<u8> {
     bytes.extend(0i32.to_be_bytes());
     bytes.extend(1i32.to_be_bytes());
     bytes.extend(code.to_be_bytes());
-    text(&mut bytes, (code != 0).then_some("not so")).unwrap();
+    add_text(&mut bytes, (code != 0).then_some("not so"));
     bytes.push(4);
-    text(&mut bytes, Some("7")).unwrap();
+    add_text(&mut bytes, Some("7"));
     bytes
 }
 
@@ -24,14 +25,14 @@ fn says(entries: &[BrokerSetting<'_>]) -> Vec<u8> {
     let mut bytes = head(0);
     bytes.extend(i32::try_from(entries.len()).unwrap().to_be_bytes());
     for (name, value, from, secret) in entries {
-        text(&mut bytes, Some(name)).unwrap();
-        text(&mut bytes, (!secret).then_some(*value)).unwrap();
+        add_text(&mut bytes, Some(name));
+        add_text(&mut bytes, (!secret).then_some(*value));
         bytes.extend([0, from.to_be_bytes()[0], u8::from(*secret)]);
         // As a broker does, it names the key that has the value: that of `a.hours` is `a.ms`.
         bytes.extend(1i32.to_be_bytes());
-        text(&mut bytes, Some(&name.replace(".hours", ".ms"))).unwrap();
+        add_text(&mut bytes, Some(&name.replace(".hours", ".ms")));
         let in_force = entries.iter().find(|(other, ..)| *other == name.replace(".hours", ".ms")).unwrap().1;
-        text(&mut bytes, (!secret).then_some(in_force)).unwrap();
+        add_text(&mut bytes, (!secret).then_some(in_force));
         bytes.push(from.to_be_bytes()[0]);
     }
     bytes

@@ -69,7 +69,8 @@ impl<'m> Coverage<'m> {
             let probes = gate_of(module, gate).map_or(&[][..], |gate| &gate.probes);
             for (number, probe) in (1..).zip(probes) {
                 let which = if probes.len() > 1 { format!(", probe {number}") } else { String::new() };
-                coverage.add_probe(format!("gate \"{word}\"{which}"), probe);
+                let place = gate_of(module, gate).map_or(module.name.span, |gate| gate.span);
+                coverage.add_probe_at(format!("gate \"{word}\"{which}"), probe, place);
             }
         }
         let before_phases = module.phases.iter().flat_map(|phases| &phases.list).flat_map(|phase| &phase.before);
@@ -109,7 +110,12 @@ impl<'m> Coverage<'m> {
     }
 
     fn add_probe(&mut self, name: String, probe: &'m Probe) {
-        let span = probe.until.as_ref().map_or(self.module.name.span, |until| until.0.span);
+        self.add_probe_at(name, probe, self.module.name.span);
+    }
+
+    /// `place` stands for a probe without a condition.
+    fn add_probe_at(&mut self, name: String, probe: &'m Probe, place: Span) {
+        let span = probe.until.as_ref().map_or(place, |until| until.0.span);
         self.conditions.push(CoveredCondition::new(name, Decided::Probe(probe), span));
     }
 

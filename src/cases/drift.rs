@@ -8,7 +8,7 @@ use crate::host::Services as _;
 use crate::inventory::{Inventory, Observation, SupervisorObservation};
 use crate::model::{ExpectedText, Module};
 use crate::plan::{self, Plan, PlanInput, PlanOptions, StepKind};
-use crate::probe::{GivenAnswers, Prober, observe_services};
+use crate::probe::{GivenAnswers, Prober, observe_services_once};
 use crate::render::{self, DiffStyle, TextOptions};
 
 /// A platform on its hosts, and the answers of its services.
@@ -33,7 +33,7 @@ impl CaseDrift<'_> {
 
     /// Gates keep holding, and a setting or fault without an answer is not read.
     async fn with_settings(&self, mut inventory: Inventory) -> Inventory {
-        for (name, read) in observe_services(self.platform, &inventory.hosts, self.prober).await {
+        for (name, read) in observe_services_once(self.platform, &inventory.hosts, self.prober).await {
             let observed = inventory.services.entry(name.clone()).or_default();
             (observed.settings, observed.own) = (read.settings, read.own);
             // A rule of `consequences` decides itself what follows without its answer.

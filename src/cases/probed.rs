@@ -6,7 +6,7 @@ use super::text::{Unmet, compare, compare_verdict, has};
 use crate::desired::{Instance, Platform};
 use crate::host::{AwaitedWork, Question, Services as _};
 use crate::inventory::ValueReading;
-use crate::model::{BackupStage, CaseGate, ExpectedText, ExpectedVerdict, InstanceId, Name, WaitKind};
+use crate::model::{BackupStage, CaseGate, DrainSetting, ExpectedText, ExpectedVerdict, InstanceId, Name, WaitKind};
 use crate::plan::GateKind;
 use crate::probe::{GivenAnswers, ProbeRecord, Prober};
 use serde_json::{Value, json};
@@ -187,11 +187,20 @@ impl CaseProbes<'_> {
         Ok(())
     }
 
-    pub(super) async fn drain(&self, left: u64, says: Option<&str>, request: &ExpectedText) -> Unmet {
-        let (id, service) = (&self.instance.id, &self.instance.service);
-        let drain = self.instance.module.drain.as_ref().ok_or("the module has no `drain`")?;
+    pub(super) async fn joins(&self, expected: &ExpectedText) -> Unmet {
+        compare("what makes it join", &self.requests_of(self.instance.joins()).await?, None, expected)
+    }
+
+    pub(super) async fn leaves(&self, expected: &ExpectedText) -> Unmet {
+        let settings = self.instance.leaves().map(|leave| &leave.setting).collect();
+        compare("what makes it leave", &self.requests_of(settings).await?, None, expected)
+    }
+
+    /// Writes these settings as a run does, and returns the requests of the writes.
+    async fn requests_of(&self, settings: Vec<&DrainSetting>) -> Result<String, String> {
+        let service = &self.instance.service;
         let mut requests = Vec::new();
-        for moved in self.instance.drain_settings(&drain.sets) {
+        for moved in settings {
             let value = self.prober.read_setting(service, &moved.setting).await;
             self.record()?;
             let Some(to) = self.instance.drained_value(moved, &value?).map_err(|error| error.to_string())? else {
@@ -201,7 +210,14 @@ impl CaseProbes<'_> {
             requests.extend(self.record()?.requests);
             written?;
         }
-        compare("what starts the drain", &requests.join("\n"), None, request)?;
+        Ok(requests.join("\n"))
+    }
+
+    pub(super) async fn drain(&self, left: u64, says: Option<&str>, request: &ExpectedText) -> Unmet {
+        let id = &self.instance.id;
+        let drain = self.instance.module.drain.as_ref().ok_or("the module has no `drain`")?;
+        let requests = self.requests_of(self.instance.drain_settings(&drain.sets)).await?;
+        compare("what starts the drain", &requests, None, request)?;
         let remaining = self.prober.remaining_data(id).await;
         self.record()?;
         let remaining = remaining?;

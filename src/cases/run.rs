@@ -196,6 +196,8 @@ impl<'a> CaseRun<'a> {
             }
             Expected::Settled(setting, holds) => probes()?.settled(setting, *holds, coverage).await,
             Expected::Drain { left, says, request } => probes()?.drain(*left, says.as_deref(), request).await,
+            Expected::Joins(text) => probes()?.joins(text).await,
+            Expected::Leaves(text) => probes()?.leaves(text).await,
             Expected::Progress(wait, text) => probes()?.progress(*wait, text).await,
             Expected::Adopt(file, verdict) => self.adopt(instance()?, file, verdict, coverage),
         }

@@ -85,7 +85,7 @@ pub(crate) fn explain(common: &CommonFlags, name: &str, terminal: &Terminal) -> 
     let mut sources = Sources::new();
     let (module, mistakes) = config::load_module(&DiskFiles, name, load::module_folders(common)?, &mut sources);
     let module = module.ok_or_else(|| CliError::from_diagnostics(mistakes, &sources))?;
-    terminal.print(&render::explain(&module, common.verbose > 0));
+    terminal.print(&render::explain(&module, &sources, common.verbose > 0));
     Ok(Exit::Done)
 }
 

@@ -44,8 +44,9 @@ impl JobRounds<'_> {
         Ok(())
     }
 
-    fn print(&self, left: &[String]) {
-        self.terminal.print(&format!("{}\n", if left.is_empty() { NOTHING_LEFT.to_owned() } else { left.join("\n") }));
+    fn print(&self, left: &[Value]) {
+        let lines: Vec<String> = left.iter().filter_map(line_of).collect();
+        self.terminal.print(&format!("{}\n", if left.is_empty() { NOTHING_LEFT.to_owned() } else { lines.join("\n") }));
     }
 
     /// Does rounds until nothing was left both before and after one of them. That round may have tidied up.
@@ -67,7 +68,7 @@ impl JobRounds<'_> {
                 return Ok(());
             }
             was_empty = is_empty;
-            if let Some(says) = round.map_or_else(Some, |left| left.into_iter().next()) {
+            if let Some(says) = round.map_or_else(Some, |left| left.first().and_then(line_of)) {
                 if worked_at.elapsed() >= FAILING_WITHIN {
                     return Err(says);
                 }
@@ -83,15 +84,20 @@ impl JobRounds<'_> {
         }
     }
 
-    async fn round(&self) -> Result<Vec<String>, String> {
+    async fn round(&self) -> Result<Vec<Value>, String> {
         self.services.write_setting(self.service, self.setting, &Value::Null).await?;
         self.left().await
     }
 
-    async fn left(&self) -> Result<Vec<String>, String> {
-        let value = self.services.read_setting(self.service, self.setting).await?;
-        let lines: Vec<String> = serde_json::from_value(value)
-            .map_err(|error| format!("the setting `{}` must read as a list of texts: {error}", self.setting))?;
-        Ok(lines.iter().map(|line| printable(line, LINE)).collect())
+    async fn left(&self) -> Result<Vec<Value>, String> {
+        match self.services.read_setting(self.service, self.setting).await? {
+            Value::Array(left) if left.iter().all(|item| line_of(item).is_some()) => Ok(left),
+            _ => Err(format!("the setting `{}` must read as a list of texts, or of maps with a `name`", self.setting)),
+        }
     }
+}
+
+/// A piece of work in words.
+fn line_of(item: &Value) -> Option<String> {
+    Some(printable(item.get("name").unwrap_or(item).as_str()?, LINE))
 }

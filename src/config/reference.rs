@@ -106,7 +106,7 @@ fn nodes(page: &mut String, spec: &'static Spec, within: &[&str], described: &mu
     }
     let inside = if is_top { Vec::new() } else { [within, &[spec.name.shown()]].concat() };
     let is_probe = |child: &Spec| child.kind_of == Some(PROBE);
-    for child in spec.block.iter().filter(|child| !is_probe(child)) {
+    for child in spec.children().filter(|child| !is_probe(child)) {
         nodes(page, child, &inside, described);
     }
     if spec.block.iter().any(is_probe) {

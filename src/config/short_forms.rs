@@ -108,7 +108,10 @@ fn mistakes_in_parameters_and_exports_are_found_when_the_module_is_read() {
         ("let \"f(port)\" \"port\"\nvotes \"f(1)\"".to_owned(), "`port` is already a parameter of the module"),
         ("let \"f(a)\" \"1\"\nvotes \"f(1)\"".to_owned(), "`f` does not use its parameter `a`"),
         ("let \"f(a)\" \"a\"\nvotes \"f(1, 2)\"".to_owned(), "`f` is called as f(a)"),
-        ("let g \"row\"\nlet \"f(row)\" \"g + row\"\nvotes \"f(1)\"".to_owned(), "which is also its parameter"),
+        (
+            "let g \"row\"\nlet \"f(row)\" \"g + row\"\nvotes \"f(1)\"".to_owned(),
+            "`f` needs `row`, which is not known here",
+        ),
         ("uses \"port\" \"log\"".to_owned(), "`port` is already a parameter"),
         ("uses \"source\" \"lag\"".to_owned(), "`lag`"),
         (format!("{uses}votes \"source.adresses\""), "a service exports no `adresses`"),

@@ -1,4 +1,4 @@
-//! Parts of the context of templates and expressions, which `docs/modules.md` documents.
+//! Parts of the context of templates and expressions, which `docs/module-expressions.md` documents.
 
 use crate::config::template_params;
 use crate::expr::{Context, SharedValue};

@@ -327,7 +327,7 @@ pub struct Instance {
     pub requirements: Arc<[HostRequirement]>,
     /// Bytes that must be free on the disk after all software is unpacked.
     pub free_disk: u64,
-    /// The names in templates and expressions (`docs/modules.md`). Of secrets it has only the names.
+    /// The names in templates and expressions (`docs/module-expressions.md`). Of secrets it has only the names.
     pub context: Context,
     /// Folder names in [`DesiredHost::software`]; its own first.
     pub software: Arc<[String]>,

@@ -2,7 +2,7 @@
 
 use super::Instance;
 use crate::expr::ExprError;
-use crate::model::{DrainSetting, Expr, Probe, ProbeKind, ServiceName};
+use crate::model::{DrainSetting, Expr, Leave, Probe, ProbeKind, ServiceName};
 use serde_json::{Value, json};
 
 impl Instance {
@@ -18,13 +18,26 @@ impl Instance {
 
     /// Those settings of a drain that apply to this instance. A condition that fails counts as true.
     pub fn drain_settings<'a>(&self, all: &'a [DrainSetting]) -> Vec<&'a DrainSetting> {
-        let holds = |when: &Expr| self.context.eval_bool(&when.0).unwrap_or(true);
-        all.iter().filter(|moved| moved.when.as_ref().is_none_or(holds)).collect()
+        all.iter().filter(|moved| self.is_about(moved)).collect()
+    }
+
+    fn is_about(&self, setting: &DrainSetting) -> bool {
+        setting.when.as_ref().is_none_or(|when| self.context.eval_bool(&when.0).unwrap_or(true))
+    }
+
+    /// The settings by which it joins its running service.
+    pub fn joins(&self) -> Vec<&DrainSetting> {
+        if self.votes { self.drain_settings(&self.module.members.joins) } else { Vec::new() }
+    }
+
+    /// The settings by which it gives up its vote before its removal.
+    pub fn leaves(&self) -> impl Iterator<Item = &Leave> {
+        self.module.members.leaves.iter().filter(|leave| self.votes && self.is_about(&leave.setting))
     }
 
     /// Whether it is a voter that can give up its vote before its removal.
     pub fn can_resign(&self) -> bool {
-        self.votes && self.module.drain.as_ref().is_some_and(|drain| !self.drain_settings(&drain.resign).is_empty())
+        self.leaves().next().is_some()
     }
 
     /// Whether probes reach both instances at the same ports and addresses, and both with TLS and a login or without.

@@ -205,9 +205,9 @@ fn failure(text: &Spanned<String>, error: &ExprError) -> Diag {
     let help = match error.kind {
         ExprErrorKind::Limit => "a template may loop over hosts, ports and parameters, not over large ranges",
         ExprErrorKind::Undefined => {
-            "set it, or give a default: `… | default('…')`; `esplan manual modules` lists the names in templates"
+            "set it, or give a default: `… | default('…')`; `esplan manual module-expressions` lists the names in templates"
         }
-        _ => "`esplan manual modules` lists the names in templates and expressions",
+        _ => "`esplan manual module-expressions` lists the names in templates and expressions",
     };
     Diag::at(Code::RenderFailed, span, message).help(help)
 }

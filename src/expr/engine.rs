@@ -3,7 +3,7 @@
 use super::bounded::{BoundedText, MAX_OUTPUT, to_json};
 use super::compiled::{ByText, CompiledTemplate};
 use super::few_names::few_names;
-use super::{ExprError, ExprErrorKind, each_row, functions, rows, scan, secret_filters, table_filters};
+use super::{ExprError, ExprErrorKind, each_row, functions, rows, scan, secret_filters, table_filters, text_filters};
 use minijinja::syntax::SyntaxConfig;
 use minijinja::value::{Enumerator, Object, ObjectRepr, Serde};
 use minijinja::{AutoEscape, Environment, Expression, UndefinedBehavior, Value};
@@ -34,6 +34,7 @@ static ENGINE: LazyLock<Environment<'static>> = LazyLock::new(|| {
     rows::add_to(&mut engine);
     secret_filters::add_to(&mut engine);
     table_filters::add_to(&mut engine);
+    text_filters::add_to(&mut engine);
     each_row::add_to(&mut engine, template);
     engine
 });

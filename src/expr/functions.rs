@@ -1,4 +1,4 @@
-//! The functions and filters that modules may use beside minijinja's own; `docs/modules.md` lists them.
+//! The functions and filters that modules may use beside minijinja's own; `docs/module-expressions.md` lists them.
 
 use super::bounded;
 use crate::primitives::{Digest, Version};

@@ -24,6 +24,7 @@ mod table_filters;
 mod table_tests;
 #[cfg(test)]
 mod tests;
+mod text_filters;
 mod unknown;
 mod watch;
 

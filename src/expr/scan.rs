@@ -10,7 +10,7 @@ pub(super) const MAX_TEXT: usize = 1 << 20;
 /// Limit of a line in bytes, and of the number of lines: the engine counts both with 16 bits.
 const MAX_LINE: usize = 60_000;
 
-/// Limit of words and signs in one tag or expression. The longest gate of our modules has less than 200.
+/// Limit of words and signs in a chain, see [`Chain`].
 const MAX_TOKENS: usize = 600;
 
 /// Limit of `elif` branches in one template.
@@ -87,7 +87,7 @@ fn wrong(text: &str, range: Range<usize>, message: &str) -> ExprError {
     ExprError { kind: ExprErrorKind::Syntax, message: message.to_owned(), line, range: Some(range) }
 }
 
-/// The inside of a tag: its length, including the end of the tag, and the number of its words and signs.
+/// The inside of a tag: its length, including the end of the tag, and the words and signs of its longest chain.
 pub(super) struct Tag {
     pub(super) len: usize,
     tokens: usize,
@@ -97,7 +97,7 @@ impl Tag {
     /// Reads up to the first `end` outside of strings and braces. If `end` is empty (for an expression), reads
     /// everything.
     pub(super) fn read(text: &str, end: &[u8]) -> Self {
-        let (mut tokens, mut depth, mut quote, mut word) = (0, 0usize, None, false);
+        let (mut chain, mut depth, mut quote, mut word) = (Chain::default(), 0usize, None, false);
         let bytes = text.as_bytes();
         let mut at = 0;
         while let Some(&byte) = bytes.get(at) {
@@ -107,7 +107,7 @@ impl Tag {
                     quote = None;
                 }
             } else if depth == 0 && !end.is_empty() && bytes[at..].starts_with(end) {
-                return Self { len: at + end.len(), tokens };
+                return Self { len: at + end.len(), tokens: chain.longest() };
             } else {
                 match byte {
                     b'\'' | b'"' => quote = Some(byte),
@@ -116,12 +116,64 @@ impl Tag {
                     _ => {}
                 }
                 let part = byte.is_ascii_alphanumeric() || byte == b'_' || !byte.is_ascii();
-                tokens += usize::from(!(byte.is_ascii_whitespace() || part && word));
+                if !(byte.is_ascii_whitespace() || part && word) {
+                    chain.add(byte);
+                }
                 word = part;
             }
             at += 1;
         }
-        Self { len: text.len(), tokens }
+        Self { len: text.len(), tokens: chain.longest() }
+    }
+}
+
+/// Bounds the depth of a syntax tree: the words and signs along the longest way into its brackets. Brackets that stand side
+/// by side, and the elements of a list, don't add up.
+#[derive(Default)]
+struct Chain {
+    /// The levels around the current one.
+    outer: Vec<BracketLevel>,
+    current: BracketLevel,
+}
+
+#[derive(Default, Clone, Copy)]
+struct BracketLevel {
+    /// The words and signs since the last comma.
+    tokens: usize,
+    /// The longest chain in the brackets among them.
+    inner: usize,
+    /// The longest chain before that comma.
+    earlier: usize,
+}
+
+impl BracketLevel {
+    fn longest(self) -> usize {
+        self.earlier.max(self.tokens + self.inner)
+    }
+
+    fn around(self, inner: Self) -> Self {
+        Self { inner: self.inner.max(inner.longest()), ..self }
+    }
+}
+
+impl Chain {
+    /// Adds a sign, or a word by its first byte.
+    fn add(&mut self, byte: u8) {
+        if matches!(byte, b')' | b']' | b'}')
+            && let Some(outer) = self.outer.pop()
+        {
+            self.current = outer.around(self.current);
+        }
+        self.current.tokens += 1;
+        match byte {
+            b'(' | b'[' | b'{' => self.outer.push(std::mem::take(&mut self.current)),
+            b',' => self.current = BracketLevel { earlier: self.current.longest(), ..BracketLevel::default() },
+            _ => {}
+        }
+    }
+
+    fn longest(&self) -> usize {
+        self.outer.iter().rev().fold(self.current, |inner, outer| outer.around(inner)).longest()
     }
 }
 

@@ -186,6 +186,10 @@ fn chains_are_bounded_before_they_are_parsed() {
             assert!(render(&hidden, &json!({})).is_err(), "{link}");
         }
     }
+    let nested = format!("{}1{}", "(".repeat(40), format!("{})", "+1".repeat(200)).repeat(40));
+    assert!(eval(&nested, &json!({})).is_err(), "the chains in nested brackets add up");
+    let side_by_side = vec![format!("(0{})", "+1".repeat(50)); 50].join("+");
+    assert_eq!(eval(&side_by_side, &json!({})), Ok(json!(2500)));
     for lead in ["-", "not ", "(", "{", "[", "'a' ~ "] {
         assert!(eval(&format!("{}1", lead.repeat(50_000)), &json!({})).is_err(), "{lead}");
         assert!(check_template(&format!("{{{{ {}1 }}}}", lead.repeat(9_000))).is_err(), "{lead}");

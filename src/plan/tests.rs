@@ -63,6 +63,7 @@ fn actions(roll: &Roll) -> String {
         Action::MaskUnit { .. } => "mask-unit",
         Action::StopUnsupervised { .. } => "stop-unsupervised",
         Action::Switch { .. } => "switch",
+        Action::Join => "join",
         Action::Start { first: false } => "start",
         Action::Start { first: true } => "first-start",
         Action::Reload => "reload",

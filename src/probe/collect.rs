@@ -28,6 +28,31 @@ pub async fn observe_services(
     hosts: &BTreeMap<HostName, Observation<HostObservation>>,
     services: &dyn Services,
 ) -> BTreeMap<ServiceName, ServiceObservation> {
+    observe_each(platform, hosts, services, Failures::MayPass).await
+}
+
+/// The same for services whose answers never change, as in the cases of a module.
+pub async fn observe_services_once(
+    platform: &Platform,
+    hosts: &BTreeMap<HostName, Observation<HostObservation>>,
+    services: &dyn Services,
+) -> BTreeMap<ServiceName, ServiceObservation> {
+    observe_each(platform, hosts, services, Failures::Last).await
+}
+
+/// Whether an instance that fails is watched for a while.
+#[derive(Clone, Copy)]
+enum Failures {
+    MayPass,
+    Last,
+}
+
+async fn observe_each(
+    platform: &Platform,
+    hosts: &BTreeMap<HostName, Observation<HostObservation>>,
+    services: &dyn Services,
+    failures: Failures,
+) -> BTreeMap<ServiceName, ServiceObservation> {
     // A question about a service may go to each of its instances, so a large platform gets more time.
     let count = platform.services.values().map(|service| running(platform, service, hosts).len()).sum::<usize>();
     let more = PER_INSTANCE.saturating_mul(u32::try_from(count.saturating_sub(INCLUDED_INSTANCES)).unwrap_or(u32::MAX));
@@ -38,7 +63,12 @@ pub async fn observe_services(
         if members.is_empty() {
             return (service.name.clone(), ServiceObservation::default());
         }
-        (service.name.clone(), ServiceLook { platform, service, hosts, questioning }.observe(members).await)
+        let look = ServiceLook { platform, service, hosts, questioning };
+        let observed = match failures {
+            Failures::MayPass => look.observe(members).await,
+            Failures::Last => look.look(members).await,
+        };
+        (service.name.clone(), observed)
     });
     join_all(looks).await.into_iter().collect()
 }

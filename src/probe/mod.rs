@@ -31,6 +31,7 @@ mod questioning;
 mod readers;
 mod reply;
 mod request;
+mod resources;
 mod running;
 mod scope;
 mod services;
@@ -51,7 +52,7 @@ mod values;
 mod work_left;
 mod zone_losses;
 
-pub use collect::{LOOK_WITHIN, observe_services};
+pub use collect::{LOOK_WITHIN, observe_services, observe_services_once};
 pub use dial::{Dial, DialError, ExecAnswer, ExecLimits, ProgramUser};
 pub use given::{GivenAnswers, ProbeRecord, is_named};
 pub use heartbeat_states::heartbeat_states;

@@ -1,7 +1,7 @@
 //! Probes whose answer becomes a value or a line, and probes that write a value.
 
-use super::differences;
 use super::scope::ProbeScope;
+use super::{differences, resources};
 use crate::desired::Instance;
 use crate::inventory::{Verdict, printable};
 use crate::model::{Name, ProbeOn, ServiceSetting, StatusLine, ValueProbe};
@@ -23,6 +23,9 @@ pub(super) async fn ask(question: &ValueProbe, scope: &ProbeScope<'_>) -> Result
 
 pub(super) async fn write(setting: &ServiceSetting, scope: ProbeScope<'_>, value: &Value) -> Result<(), String> {
     let Some(mut scope) = scope.of_setting(setting)? else { return Ok(()) };
+    if let Some(entries) = &setting.entries {
+        return resources::write(setting, entries, &scope).await;
+    }
     // The plan may have been made while the service was down, or long ago.
     let value = if setting.differences { ask(&setting.read, &scope).await? } else { value.clone() };
     if setting.differences && differences::is_empty(&value) {
@@ -53,9 +56,10 @@ pub(super) fn own_setting<'a>(instance: &'a Instance, setting: &Name) -> Result<
 }
 
 pub(super) async fn read(setting: &ServiceSetting, scope: &ProbeScope<'_>) -> Result<Value, String> {
-    match scope.of_setting(setting)? {
-        Some(scope) => ask(&setting.read, &scope).await,
-        None => Ok(Value::Null),
+    let Some(scope) = scope.of_setting(setting)? else { return Ok(Value::Null) };
+    match &setting.entries {
+        Some(entries) => resources::read(setting, entries, &scope).await,
+        None => ask(&setting.read, &scope).await,
     }
 }
 

@@ -17,6 +17,8 @@ pub(super) fn actions(roll: &Roll) -> Vec<String> {
         Action::Release => Some("release".to_owned()),
         Action::AwaitOthers { within: limit } => within("the others are ready", limit),
         Action::CheckSafe => Some("safe to stop?".to_owned()),
+        Action::Join => Some("join its service".to_owned()),
+        Action::BeforeStop if roll.removes() => Some("leave its service".to_owned()),
         Action::BeforeStop => Some("before-stop".to_owned()),
         Action::Stop { within: limit } => within("stop", limit),
         Action::StopUnsupervised { started: Some(_), within: limit, .. } => {
@@ -62,6 +64,7 @@ pub fn verb(roll: &Roll) -> (&'static str, &'static str) {
         _ if roll.has(|action| matches!(action, Action::IfLeads)) => {
             ("restart the leader among", "restarted if it led,")
         }
+        _ if roll.actions.contains(&Action::Join) => ("add", "added"),
         (true, true) => ("restart", "restarted"),
         (true, false) => ("stop", "stopped"),
         (false, true) => ("start", "started"),

@@ -8,7 +8,7 @@ use super::staged_steps::is_staged;
 use super::step_group::{GroupKind, Pace, StepGroup, wave_name};
 use super::words;
 use crate::model::{InstanceId, Name, RoleId};
-use crate::plan::{HeartbeatGate, Plan, Roll, Step, StepKind, Wave};
+use crate::plan::{Action, HeartbeatGate, Plan, Roll, Step, StepKind, Wave};
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::mem::discriminant;
@@ -154,7 +154,10 @@ fn roll_headline(group: &StepGroup<'_>) -> String {
         _ => ", one after the other",
     };
     let names = fold::instances(group.instances.iter().copied());
+    let joins =
+        group.step.is_some_and(|step| step.kind.rolls().iter().any(|roll| roll.actions.contains(&Action::Join)));
     let wave = match group.kind {
+        GroupKind::Roll(_) if joins => "add",
         GroupKind::Roll(wave) => wave_name(wave),
         _ => "change",
     };

@@ -9,7 +9,7 @@ use crate::host::{AwaitedWork, Heartbeats, HookTime, Question, Services, Silence
 use crate::inventory::{ValueReading, Verdict};
 use crate::model::{BackupSection, BackupStage, Digest, InstanceId, Name, ServiceName};
 use async_trait::async_trait;
-use serde_json::Value;
+use serde_json::{Map, Value};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -26,6 +26,13 @@ impl SimServices {
         member.is_some_and(|member| {
             member.software.0.settled.iter().any(|rule| rule.setting == *setting && rule.before_start)
         })
+    }
+
+    /// Such a setting reads as its differences, and a write leaves none.
+    fn is_resource(&self, service: &ServiceName, setting: &Name) -> bool {
+        let world = self.cluster.world();
+        let member = world.members.values().find(|member| member.service == *service);
+        member.and_then(|member| member.software.0.settings.get(setting)).is_some_and(|one| one.entries.is_some())
     }
 
     /// An error when no member of the service is ready.
@@ -130,7 +137,8 @@ impl Services for SimServices {
             let (service, setting, value) = (service.clone(), setting.clone(), value.clone());
             world.note(Effect::Setting { service, setting, value, recorded });
         }
-        self.cluster.set_setting(service, setting, value.clone());
+        let stored = if self.is_resource(service, setting) { Value::Object(Map::new()) } else { value.clone() };
+        self.cluster.set_setting(service, setting, stored);
         self.cluster.world().drain_named(value);
         if self.cluster.dies(number, FaultTime::After) || self.cluster.dies(number, FaultTime::During) {
             self.cluster.die().await;

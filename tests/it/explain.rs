@@ -8,7 +8,7 @@ use es_cluster::render::explain;
 fn explained(name: &str) -> String {
     let mut sources = Sources::new();
     let (module, diagnostics) = config::load_module(&base(), name, "modules", &mut sources);
-    explain(&module.unwrap_or_else(|| panic!("{}", shown(diagnostics.iter().cloned(), &sources))), false)
+    explain(&module.unwrap_or_else(|| panic!("{}", shown(diagnostics.iter().cloned(), &sources))), &sources, false)
 }
 
 #[test]

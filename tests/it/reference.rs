@@ -27,7 +27,7 @@ type Row = (&'static str, &'static str);
 
 /// Every node and property of the tables, with its path for people.
 fn all(spec: &Spec, way: &str, found: &mut BTreeMap<Row, String>) {
-    for child in &spec.block {
+    for child in spec.children() {
         let way = format!("{way} {}", child.name.shown());
         found.insert((child.name.shown(), child.about), way.clone());
         for field in child.fields() {
@@ -72,7 +72,7 @@ fn every_node_value_and_property_says_what_it_means() {
         let fields = spec.args.iter().chain(spec.fields());
         let silent = fields.filter(|field| field.about.is_empty() && !matches!(field.absent, Absent::WithoutNode(_)));
         found.extend(silent.map(|field| format!("{way} {}", field.name.shown())));
-        spec.block.iter().for_each(|child| unexplained(child, &way, found));
+        spec.children().for_each(|child| unexplained(child, &way, found));
     }
     let mut found = Vec::new();
     for (file, top) in config::languages() {

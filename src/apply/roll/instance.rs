@@ -145,6 +145,7 @@ impl InstanceRoll<'_> {
                 run.switched(&self.instance.id, *to);
                 self.release_rollback(*to).await
             }
+            Action::Join => self.executor.undo_log.join(self.step, &instance).await,
             Action::Start { first } => self.start(*first).await,
             Action::Reload => self.reload().await,
             Action::InstallTls { certificate } => self.executor.install_tls(&instance, *certificate).await,

@@ -13,10 +13,9 @@ const WITHIN: Duration = Duration::from_secs(20);
 impl Run<'_> {
     /// Writes the settings of `after-stop`. The instance is gone either way, so a failure is a warning.
     pub(crate) async fn after_stop(&self, step: &Step, instance: &Instance) -> Result<(), StepError> {
-        let Some(drain) = &instance.module.drain else { return Ok(()) };
         let wait = Wait::new(&step.id, EventSubject::Instance(instance.id.clone()), "forgotten by its service", WITHIN);
         let wait = Wait { pauses: EVEN_PAUSES, ends: EarlyEnd::Never, ..wait };
-        for setting in instance.drain_settings(&drain.after_stop) {
+        for setting in instance.drain_settings(&instance.module.members.after_stop) {
             let write = async || self.write_after_stop(instance, setting).await.map_err(Unmet::unanswered);
             match self.wait_for(&wait, write).await {
                 Err(StepError { expiry: Some(_), answer: Some(why), .. }) => {

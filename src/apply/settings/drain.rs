@@ -148,10 +148,18 @@ impl UndoLog<'_> {
         Ok(())
     }
 
-    /// Writes the settings of `resign`. The others may have no majority without that, so a failure keeps the instance.
+    /// Writes the settings of `join`.
+    pub(crate) async fn join(&self, step: &Step, instance: &Arc<Instance>) -> Result<(), StepError> {
+        for join in instance.joins() {
+            self.set_moved(step, join, instance).await?;
+        }
+        Ok(())
+    }
+
+    /// Writes the settings of `leave`. The others may have no majority without that, so a failure keeps the instance.
     pub(crate) async fn resign(&self, step: &Step, instance: &Arc<Instance>) -> Result<(), StepError> {
-        for resign in instance.module.drain.iter().flat_map(|drain| instance.drain_settings(&drain.resign)) {
-            self.set_moved(step, resign, instance).await?;
+        for leave in instance.leaves().collect::<Vec<_>>() {
+            self.set_moved(step, &leave.setting, instance).await?;
         }
         Ok(())
     }

@@ -101,6 +101,10 @@ pub enum Expected {
         /// What the requests that start the drain have.
         request: ExpectedText,
     },
+    /// What the requests have by which the instance joins its service.
+    Joins(ExpectedText),
+    /// The same for those by which it leaves.
+    Leaves(ExpectedText),
     /// The work that is left during a wait.
     Progress(WaitKind, ExpectedText),
     /// Whether a process with this configuration file can be adopted.
@@ -202,6 +206,8 @@ pub(super) fn expectations() -> Part<Vec<Expectation>, CaseScope> {
         of_instance("writes", writes).about("Writes a setting. The block describes the request."),
         of_instance("settled", settled).about("Whether a setting is as `settled` wants it."),
         of_instance("drain", drain).about("Starts the drain of the instance. The block describes the requests."),
+        of_instance("joins", needed_text().map(Expected::Joins)).about("The requests that write `join` of `members`."),
+        of_instance("leaves", needed_text().map(Expected::Leaves)).about("The requests that write `leave` of `members`."),
         of_instance("progress", progress()).about("The work that is left: a line `UNIT: NAME = AMOUNT` for each piece."),
         of_instance("adopt", adopt).about("Whether a process that was started by hand can be adopted."),
     ];

@@ -39,7 +39,7 @@ impl Checked {
 /// The mistake of a module's expression that fails. The label says for which values.
 pub(super) fn unevaluable(expression: &Expr, error: &ExprError, label: String) -> Diag {
     let diag = Diag::at(Code::RenderFailed, expression.0.span, format!("this can't be evaluated: {error}"));
-    diag.label(label).help("`esplan manual modules` lists the names in templates and expressions")
+    diag.label(label).help("`esplan manual module-expressions` lists the names in templates and expressions")
 }
 
 /// The message of a rule that refuses something. If its template fails, the refusal stands with a plain message.

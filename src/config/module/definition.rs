@@ -21,6 +21,7 @@ use super::job::{Job, jobs};
 use super::kinds::{expr, module_name, module_names, sentence, template};
 use super::live::LiveSetting;
 use super::logs::LogFormat;
+use super::members::{MemberChanges, member_changes};
 use super::metrics::{AlertRule, MetricsCollector, MetricsSection, alert_rules, collector_section, metrics_section};
 use super::names::snake;
 use super::needs::{ClientLogin, ClientNeed, Provision, client_login};
@@ -39,6 +40,7 @@ use super::read_lets::named_expression;
 use super::refusals::{DeclarationRules, declaration_rules};
 use super::release::ReleaseNotes;
 use super::requires::{CompatRule, Requirement, requirement};
+use super::resource::{Resource, resources};
 use super::rolling::{Rolling, Strategy, strategy};
 use super::rules::{SafetyRule, stop_rules};
 use super::scope::Scope;
@@ -49,6 +51,7 @@ use super::texts::{Expr, Template};
 use super::tls::TlsSection;
 use super::tool::{Tool, tools};
 use super::upgrade::Upgrade;
+use super::visibility::{gives, takes};
 use crate::config::read::{Part, arg, child, flag, later, node, of, parts, prop, text, word_list};
 use crate::diag::{Code, Diag, Spanned};
 use crate::primitives::{ModuleName, Name, Value};
@@ -63,10 +66,14 @@ node! {
         name: Spanned<ModuleName> = own_name().listed().and_then(|(), _, scope: &Scope| scope.name.clone()),
         /// Describes the software.
         doc: String = child("doc", sentence()).or_empty(),
-        /// Adds the nodes of a fragment, a file that several modules share.
+        /// Adds the nodes of a fragment: a file about one topic, which several modules can share.
         ..include().many().listed(),
-        /// Names an expression. It is evaluated wherever the module names it.
+        /// Names a value or a function. Only its own file sees it, unless that `gives` it.
         ..named_expression().many().listed(),
+        /// The `let`s of another file that this one uses.
+        ..takes().many().listed(),
+        /// The `let`s that other files may take from this one.
+        ..gives().many().listed(),
         /// A module whose software is installed on the same host.
         requires: Vec<Requirement> = requirement().many(),
         /// The parameters of a role.
@@ -166,6 +173,8 @@ node! {
         upgrade: Upgrade = child("upgrade", Upgrade::parts()).or_empty(),
         /// A cluster-level setting behind the service's API.
         settings: IndexMap<Name, ServiceSetting> = service_settings(),
+        /// Named entries behind the service's API, such as accounts. They are kept as declared.
+        resources: Vec<Resource> = resources(),
         /// How instances get certificates, if their role has the line `tls`.
         tls: Option<TlsSection> = child("tls", TlsSection::parts()).optional(),
         /// A gate: the instance serves.
@@ -188,6 +197,8 @@ node! {
         rolling: Rolling = child("rolling", Rolling::parts()).or_defaults(),
         /// A change in several phases, each a rollout of the whole service.
         phases: Vec<Phases> = all_phases(),
+        /// How the service learns of a voter that joins or leaves.
+        members: MemberChanges = member_changes(),
         /// Moves the data of an instance to others before the instance is removed.
         drain: Option<Drain> = child("drain", Drain::parts()).optional(),
         /// Settings after a finished rollout. Other values are drift.

@@ -138,10 +138,10 @@ pub(super) fn add_used_names(module: &Node<'_>, scope: &mut Scope) {
 /// Makes a name known to the module's texts, and reports one that has a meaning already.
 pub(super) fn add_free_name(name: Option<&str>, span: Span, scope: &mut Scope) {
     let Some(called) = name.map(snake) else { return };
-    if scope.is_taken(&called) || scope.lets.has(&called) {
+    if scope.is_taken(&called) || scope.lets.is_module(&called) {
         let message = format!("`{called}` is already a parameter, a variable or the name of another `uses`");
         let diag = Diag::at(Code::BadName, span, message).label("this name is taken");
-        scope.cx.report(diag.help("choose another name; `esplan manual modules` lists the variables"));
+        scope.cx.report(diag.help("choose another name; `esplan manual module-expressions` lists the variables"));
     }
     scope.add_name(called);
 }

@@ -91,7 +91,7 @@ node! {
         text: Option<Template> = prop("content", template(&[])).optional("`template` is given"),
         /// The path is a folder for these files, which are copied unchanged.
         from: Option<Name> = prop("from", param_of(ParamType::Files, "files")).optional("one of the two"),
-        /// The path is a folder for the scheduled jobs of the host: `esplan manual modules`.
+        /// The path is a folder for the scheduled jobs of the host: `esplan manual jobs`.
         scheduled_jobs: bool = flag("scheduled-jobs"),
     }
 }

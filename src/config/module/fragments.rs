@@ -1,4 +1,4 @@
-//! Fragments: files with nodes that several modules share. `include "PATH"` in a module adds the nodes of a fragment.
+//! Fragments: files with the nodes of one topic, of one module or of several. `include "PATH"` adds them to a module.
 
 use crate::config::Files;
 use crate::config::read::{Child, Cx, MOST_BYTES, Node, arg, child, text, utf8};
@@ -12,7 +12,7 @@ use std::sync::Arc;
 pub(super) struct Fragment {
     path: String,
     bytes: Vec<u8>,
-    source: SourceId,
+    pub(super) source: SourceId,
     document: KdlDocument,
 }
 
@@ -25,7 +25,7 @@ impl Fragment {
         self.document.nodes().iter().map(move |kdl| Node::new(cx, self.source, kdl))
     }
 
-    /// The folder with its templates: that of `fragments/a.kdl` is `fragments/a`.
+    /// The folder with its templates: that of `shared/java/a.kdl` is `shared/java/a`.
     pub(super) fn templates(&self) -> &str {
         self.path.strip_suffix(".kdl").unwrap_or(&self.path)
     }
@@ -69,7 +69,7 @@ fn is_below(path: &Spanned<String>, cx: &Cx) -> bool {
     if !below {
         let diag =
             Diag::at(Code::BadInclude, path.span, format!("`{}` is not a path below the modules' folder", path.value));
-        cx.report(diag.label("included here").help("write a path such as \"fragments/NAME.kdl\""));
+        cx.report(diag.label("included here").help("write a path such as \"MODULE/TOPIC.kdl\""));
     }
     below
 }

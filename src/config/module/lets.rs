@@ -1,11 +1,11 @@
-//! `let NAME "expression"`: the name stands for the expression, which is evaluated wherever the name is used. With
-//! `let "NAME(a, b)" "expression"` it takes arguments.
+//! `let NAME "expression"`: a value that is computed where it is needed. `let "NAME(a, b)" "expression"` is a function.
 //!
-//! When the module is read, the names are replaced by their expressions. So no other stage knows of `let`, and
-//! `a and NAME` does not evaluate the named expression if `a` is false.
+//! A name means the `let` that its file sees, see `visibility.rs`. When the module is read, each use is compiled into the text
+//! around it. So no other stage knows of `let`, and `a and NAME` does not evaluate the named expression if `a` is false.
 
+use super::visibility::{LetId, Visibility};
 use crate::config::read::Cx;
-use crate::diag::{Code, Diag, Spanned};
+use crate::diag::{Code, Diag, SourceId, Spanned};
 use crate::expr::{self, NamedExpression};
 use crate::primitives::ModuleName;
 use indexmap::IndexMap;
@@ -15,9 +15,14 @@ use std::collections::BTreeSet;
 /// The name that stands for the module's own name.
 const MODULE: &str = "module";
 
-/// The named expressions of a module, by their names as templates see them.
+/// The named expressions of a module.
 #[derive(Debug, Default)]
-pub(super) struct Lets(IndexMap<String, Let>);
+pub(super) struct Lets {
+    pub(super) visibility: Visibility,
+    compiled: IndexMap<LetId, Let>,
+    /// The module's name, which every file sees.
+    module: Option<Let>,
+}
 
 /// One named expression.
 #[derive(Debug)]
@@ -34,10 +39,14 @@ pub(super) struct Let {
 /// The names in a text, and those that its context has.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct TextNames<'a> {
+    /// The file whose `let`s it sees.
+    pub(super) file: SourceId,
     /// Names that the text uses and does not set itself.
     pub(super) used: &'a BTreeSet<String>,
     /// Names in its context.
     pub(super) known: &'a [&'a str],
+    /// Those of them that a `let` does not hide.
+    pub(super) fixed: &'a [&'a str],
     /// A mistake elsewhere may hide names, so unknown names are not reported.
     pub(super) loose: bool,
 }
@@ -49,32 +58,45 @@ impl Lets {
         let name = Spanned::new(MODULE.to_owned(), module.span);
         let expression = Some(format!("'{}'", module.value));
         let own = Let { name, parameters: Vec::new(), expression, needs: BTreeSet::new(), used: Cell::new(true) };
-        Self((!taken.contains(MODULE)).then(|| (MODULE.to_owned(), own)).into_iter().collect())
+        Self { module: (!taken.contains(MODULE)).then_some(own), ..Self::default() }
     }
 
-    /// Whether there is an expression of this name.
-    pub(super) fn has(&self, name: &str) -> bool {
-        self.0.contains_key(name)
+    /// Whether this name stands for the module's own.
+    pub(super) fn is_module(&self, name: &str) -> bool {
+        name == MODULE && self.module.is_some()
     }
 
-    /// Their names.
-    pub(super) fn names(&self) -> impl Iterator<Item = &str> {
-        self.0.keys().map(String::as_str)
+    /// Whether a file sees an expression of this name.
+    pub(super) fn has(&self, file: SourceId, name: &str) -> bool {
+        self.is_module(name) || self.visibility.has(file, name)
     }
 
-    /// All of them.
+    /// The names that a file sees.
+    pub(super) fn names(&self, file: SourceId) -> impl Iterator<Item = &str> {
+        self.module.iter().map(|own| own.name.as_str()).chain(self.visibility.names(file))
+    }
+
+    /// All that the files define.
     pub(super) fn all(&self) -> impl Iterator<Item = &Let> {
-        self.0.values()
+        self.compiled.values()
     }
 
-    /// Adds an expression under its name in templates.
-    pub(super) fn insert(&mut self, called: String, expression: Let) {
-        self.0.insert(called, expression);
+    pub(super) fn insert(&mut self, id: LetId, expression: Let) {
+        self.compiled.insert(id, expression);
     }
 
-    /// One of them.
-    pub(super) fn get(&self, name: &str) -> Option<&Let> {
-        self.0.get(name)
+    /// The expression that a name stands for in a file.
+    pub(super) fn get(&self, file: SourceId, name: &str) -> Option<&Let> {
+        if self.is_module(name) {
+            self.module.as_ref()
+        } else {
+            self.compiled.get(&self.visibility.resolve(file, name)?)
+        }
+    }
+
+    /// Whether a file has this name, and a mistake has left it without an expression.
+    pub(super) fn is_broken(&self, file: SourceId, name: &str) -> bool {
+        self.has(file, name) && self.get(file, name).is_none_or(|one| one.expression.is_none())
     }
 
     /// Replaces the names of expressions in a text.
@@ -85,19 +107,19 @@ impl Lets {
         template: bool,
         cx: &Cx,
     ) -> Spanned<String> {
-        let TextNames { used, known, loose } = names;
-        let named: Vec<&Let> =
-            used.iter().filter(|name| !known.contains(&name.as_str())).filter_map(|name| self.0.get(name)).collect();
-        if named.is_empty() || named.iter().any(|one| one.expression.is_none()) {
-            for one in &named {
-                one.used.set(true);
-            }
-            return text;
-        }
-        let mut want: BTreeSet<&str> = used.iter().map(String::as_str).collect();
+        let TextNames { file, used, known, fixed, loose } = names;
+        let candidates = used.iter().filter(|name| !fixed.contains(&name.as_str()));
+        let named: Vec<&Let> = candidates.filter_map(|name| self.get(file, name)).collect();
         for one in &named {
             one.used.set(true);
-            want.remove(one.name.as_str());
+            self.visibility.note_use(file, &one.name);
+        }
+        if named.is_empty() || named.iter().any(|one| one.expression.is_none()) {
+            return text;
+        }
+        let is_variable = |name: &&str| named.iter().all(|one| one.name.value != *name);
+        let mut want: BTreeSet<&str> = used.iter().map(String::as_str).filter(is_variable).collect();
+        for one in &named {
             want.extend(one.needs.iter().map(String::as_str));
             if let Some(need) = one.needs.iter().find(|need| !known.contains(&need.as_str()) && !loose) {
                 let message = format!("`{}` needs `{need}`, which is not known here", one.name.value);

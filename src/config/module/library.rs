@@ -119,27 +119,35 @@ impl<'f> Library<'f> {
         };
         let text = utf8(&path, &bytes, None, cx)?;
         let source = sources.add(&path, text.clone());
-        let mut templates = self.templates(name, &folder, &format!("{folder}/{name}"), cx, sources);
         let document = cx.parse(&path, &text, source);
         self.add_file(name, &folder, &path, bytes);
         let document = document?;
         let top = Node::of_file(cx, source, &document);
         let included = fragments::included(&top, self.files, &folder, &mut self.fragments, sources)?;
-        for (path, bytes) in included.iter().map(|fragment| fragment.text()) {
+        let mut paths = IndexMap::from([(source, below(&folder, &path).to_owned())]);
+        for fragment in &included {
+            let (path, bytes) = fragment.text();
+            paths.insert(fragment.source, below(&folder, &path).to_owned());
             self.add_file(name, &folder, &path, bytes);
         }
+        let mut templates = self.templates(name, &folder, &format!("{folder}/{name}"), cx, sources);
+        let mut template_owners = Vec::new();
         for fragment in &included {
             // The module's own template wins over one of the fragment.
             for (file, template) in self.templates(name, &folder, fragment.templates(), cx, sources) {
+                template_owners.push((file.clone(), fragment.source));
                 templates.entry(file).or_insert(template);
             }
         }
         let fragments = included.iter().flat_map(|fragment| fragment.nodes(cx)).collect();
         let modules: Vec<&str> = self.names.iter().map(String::as_str).collect();
-        read_module(&top, ModuleSource { name: name.as_str(), templates, modules: &modules, fragments })
+        read_module(
+            &top,
+            ModuleSource { name: name.as_str(), templates, template_owners, modules: &modules, fragments, paths },
+        )
     }
 
-    /// The files in `folder`, that of the module or of a fragment. Either can lack one.
+    /// The files in `folder`, that of the module or of a fragment, without the fragments among them. Either can lack a folder.
     fn templates(
         &mut self,
         name: &ModuleName,
@@ -149,6 +157,7 @@ impl<'f> Library<'f> {
         sources: &mut Sources,
     ) -> IndexMap<String, Template> {
         let mut names = self.files.list(folder).unwrap_or_default();
+        names.retain(|file| !self.has_file(name, below(modules_folder, &format!("{folder}/{file}"))));
         names.sort_unstable();
         if names.len() > MOST_TEMPLATES {
             let message = format!("`{folder}` has more than {MOST_TEMPLATES} files");
@@ -175,8 +184,11 @@ impl<'f> Library<'f> {
     }
 
     fn add_file(&mut self, module: &ModuleName, folder: &str, path: &str, bytes: Vec<u8>) {
-        let path = path.strip_prefix(folder).unwrap_or(path).trim_start_matches('/').to_owned();
-        self.read_files.push(ModuleFile { module: module.clone(), path, bytes });
+        self.read_files.push(ModuleFile { module: module.clone(), path: below(folder, path).to_owned(), bytes });
+    }
+
+    fn has_file(&self, module: &ModuleName, path: &str) -> bool {
+        self.read_files.iter().any(|file| file.module == *module && file.path == path)
     }
 
     /// Reads every module of the operator. Those of a release have no mistakes.
@@ -228,6 +240,11 @@ impl<'f> Library<'f> {
         }
         done.push(name);
     }
+}
+
+/// A path without the modules' folder.
+fn below<'p>(folder: &str, path: &'p str) -> &'p str {
+    path.strip_prefix(folder).unwrap_or(path).trim_start_matches('/')
 }
 
 /// The report of a circle, with the place of each step.

@@ -86,6 +86,15 @@ pub(super) const DERIVED_ROW: &[&str] = &["settings", "host", "version", "row"];
 /// In the name of one offender of a rule.
 pub(super) const ROW: &[&str] = &["row"];
 
+/// In the conditions of a `resource`: a declared entry, and the one that exists.
+pub(super) const ENTRY: &[&str] = &["row", "present"];
+
+/// In its requests.
+pub(super) const ENTRY_SENT: &[&str] = &["row", "present", "rows", "now"];
+
+/// In the conditions for their answers.
+pub(super) const ENTRY_ANSWER: &[&str] = &["row", "present", "rows", "status", "text", "body", "kv", "answers"];
+
 /// In `prefer` of `uses`.
 pub(super) const LISTENER: &[&str] = &["listener"];
 
@@ -141,6 +150,7 @@ pub(super) const ALL: &[&[&str]] = &[
     BURST,
     RANGES,
     SILENCE,
+    ENTRY_SENT,
 ];
 
 /// Names that were free in earlier releases. A `let` may have one of them, and hides the variable then.
@@ -164,6 +174,8 @@ pub(super) const NOT_RESERVED: &[&str] = &[
     "ranges",
     "stores",
     "silence",
+    "present",
+    "rows",
     PROCESS_USER,
 ];
 

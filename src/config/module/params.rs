@@ -163,7 +163,7 @@ fn param_name(name: &Spanned<String>, cx: &Cx) -> Option<Spanned<Name>> {
     }
     let snake = snake(name);
     if names::INSTANCE.contains(&snake.as_str()) || names::ANSWER.contains(&snake.as_str()) {
-        let help = "choose another name; `esplan manual modules` lists the variables";
+        let help = "choose another name; `esplan manual module-expressions` lists the variables";
         return refuse(format!("templates already have a variable `{snake}`"), "expected another name", help);
     }
     Some(Spanned::new(valid, name.span))

@@ -8,9 +8,9 @@ use super::scope::Scope;
 use super::texts::{Expr, Template};
 use crate::config::read::values::ExpectedValue;
 use crate::config::read::{
-    Kind, Kinds, Node, Part, arg, child, duration, flag, kinds_of, node, one_of, parts, prop, text,
+    Kind, Kinds, Node, Part, arg, child, duration, flag, kinds_of, node, one_of, parts, prop, span, text,
 };
-use crate::diag::{Code, Diag, Spanned};
+use crate::diag::{Code, Diag, Span, Spanned};
 use std::time::Duration;
 
 node! {
@@ -59,6 +59,7 @@ impl Use {
     pub(crate) const GATE: Self = Self { sent: &[], judged: names::ANSWER };
     pub(super) const BURST: Self = Self { sent: names::BURST, judged: names::ANSWER };
     pub(super) const CONSEQUENCE: Self = Self { sent: &["written"], judged: names::ANSWER };
+    pub(super) const ENTRY: Self = Self { sent: names::ENTRY_SENT, judged: names::ENTRY_ANSWER };
     pub(super) const RANGES: Self = Self { sent: names::RANGES, judged: names::ANSWER };
     pub(super) const REASON: Self = Self { sent: &["row", "value"], judged: names::ANSWER };
     pub(super) const SILENCE: Self = Self { sent: names::SILENCE, judged: names::ANSWER };
@@ -256,6 +257,8 @@ node! {
         probes: Vec<Probe> = probes(Use::GATE, |probe| probe).many().check(|_, gate, _| needs_condition(gate)),
         /// In `healthy`: the instances carry heartbeats, which must arrive.
         heartbeats: Option<CarriedHeartbeats> = child("heartbeats", CarriedHeartbeats::parts()).optional(),
+        /// Place in the module's file.
+        span: Span = span(),
     }
 }
 
@@ -336,6 +339,16 @@ pub enum ProbeKind {
 }
 
 impl ProbeKind {
+    /// The templates of a request that a module writes out itself.
+    pub(super) fn texts(&self) -> Vec<&Template> {
+        match self {
+            Self::Http { path, body, .. } => [path].into_iter().chain(body).collect(),
+            Self::Tcp { send } => send.iter().collect(),
+            Self::Exec { command } => command.iter().collect(),
+            Self::Kafka(_) => Vec::new(),
+        }
+    }
+
     /// Whether the server of this protocol reads its key only as PKCS #8. Its pinned modules can't say so.
     pub(super) const fn server_reads_only_pkcs8(&self) -> bool {
         matches!(self, Self::Kafka(_))

@@ -11,11 +11,13 @@ use super::params::params_section;
 use super::probe_words::ProbeOn;
 use super::read_lets::named_expression;
 use super::requires::requirement;
+use super::resource_settings::add_settings_of_resources;
 use super::scope::Scope;
 use super::texts::Template;
 use super::tls::add_tls_name;
+use super::visibility::Visibility;
 use crate::config::read::{Child, Cx, Node, Spec, Times, child};
-use crate::diag::{Code, Diag, Spanned};
+use crate::diag::{Code, Diag, SourceId, Spanned};
 use crate::primitives::ModuleName;
 use indexmap::IndexMap;
 use std::collections::BTreeMap;
@@ -39,10 +41,14 @@ pub(super) struct ModuleSource<'a> {
     pub(super) name: &'a str,
     /// The files in `modules/NAME/`, as templates with their places.
     pub(super) templates: IndexMap<String, Template>,
+    /// The names of the templates in the folders of fragments, each with its fragment.
+    pub(super) template_owners: Vec<(String, SourceId)>,
     /// All modules that exist.
     pub(super) modules: &'a [&'a str],
     /// The nodes of the fragments that the module includes.
     pub(super) fragments: Vec<Node<'a>>,
+    /// The paths of its own file and of these fragments, below the modules' folder.
+    pub(super) paths: IndexMap<SourceId, String>,
 }
 
 /// Reads the one `module` node of a file.
@@ -62,19 +68,28 @@ pub(super) fn read_module<'a>(top: &Node<'a>, source: ModuleSource<'a>) -> Optio
     let name = Spanned::new(ModuleName::new(file).ok()?, name.span);
     let earlier_mistakes = cx.count();
     let node = node.joined(source.fragments, MODULE.spec());
-    let scope = scope_of(&node, &name, source.modules, &source.templates);
+    let mut scope = scope_of(&node, &name, source.modules, &source.templates);
+    for (template, fragment) in &source.template_owners {
+        scope.claim_template(template, *fragment);
+    }
+    let visibility = Visibility::read(&node, &source.paths);
+    scope.add_lets(named_expression().many().read(&node, &()).unwrap_or_default(), visibility);
     let mut module = MODULE.read(&node, &scope)?;
     module.templates = checked_templates(&module, source.templates, &scope);
+    if let Some(drain) = &mut module.drain {
+        drain.older.move_into(&mut module.members);
+    }
+    add_settings_of_resources(&mut module);
     complete_order(&mut module);
     check_leader(&module, cx);
     check_bundled(&module, cx);
     if cx.count() == earlier_mistakes {
-        scope.check_lets(node.span().source);
+        scope.check_lets();
     }
     Some(module)
 }
 
-/// Reads the nodes that declare names, because all other nodes may use them.
+/// Reads the nodes that declare variables, because all other nodes may use them.
 fn scope_of(
     module: &Node<'_>,
     name: &Spanned<ModuleName>,
@@ -92,7 +107,6 @@ fn scope_of(
     add_metrics_names(module, &mut scope);
     add_used_names(module, &mut scope);
     add_login_names(module, &mut scope);
-    scope.add_lets(named_expression().many().read(module, &()).unwrap_or_default());
     scope
 }
 
@@ -116,7 +130,7 @@ fn checked_templates(
         .collect();
     for (name, more) in used {
         if let Some(template) = templates.get_mut(name) {
-            *template = scope.template(template.0.clone(), more);
+            *template = scope.template_file(name, template.0.clone(), more);
         }
     }
     templates

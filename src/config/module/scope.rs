@@ -7,12 +7,12 @@ use super::texts::{Expr, Template};
 use super::{export_names, filters};
 use crate::config::read::Cx;
 use crate::config::read::report::{no_module, suggest};
-use crate::diag::{Code, Diag, Span, Spanned};
+use crate::diag::{Code, Diag, SourceId, Span, Spanned};
 use crate::expr;
 use crate::primitives::{ModuleName, Name};
 use indexmap::IndexMap;
 use std::cell::OnceCell;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// What the nodes of a module can refer to.
 #[derive(Debug, Default)]
@@ -34,8 +34,26 @@ pub(crate) struct Scope {
     instance: BTreeSet<String>,
     /// All modules that exist.
     modules: Vec<String>,
-    /// The files in the module's folder.
-    templates: BTreeSet<String>,
+    /// The files in the module's folder, each with the file whose `let`s it sees.
+    templates: BTreeMap<String, OnceCell<SourceId>>,
+}
+
+/// The names that a text can use where it stands.
+struct TextPlace<'k> {
+    /// The file whose `let`s it sees.
+    file: SourceId,
+    /// The variables.
+    known: Vec<&'k str>,
+    /// Those of them that a `let` does not hide.
+    fixed: &'k [&'k str],
+    /// There may be more variables.
+    loose: bool,
+}
+
+impl<'k> TextPlace<'k> {
+    fn with_only(file: SourceId, only: &'k [&'k str]) -> Self {
+        Self { file, known: only.to_vec(), fixed: only, loose: false }
+    }
 }
 
 impl Scope {
@@ -55,7 +73,7 @@ impl Scope {
             name: Some(module.clone()),
             lets: Lets::of(module, &instance),
             modules: modules.iter().map(ToString::to_string).collect(),
-            templates: templates.keys().cloned().collect(),
+            templates: templates.keys().map(|name| (name.clone(), OnceCell::new())).collect(),
             instance,
             params,
             ..Self::default()
@@ -85,47 +103,59 @@ impl Scope {
 
     /// A template that can use an instance's context and more names.
     pub(super) fn template(&self, text: Spanned<String>, more: &[&str]) -> Template {
-        Template(self.made(text, &self.known(more), self.loose, true))
+        let place = self.of_instance(text.span.source, more);
+        Template(self.made(text, &place, true))
+    }
+
+    /// The same for a file in the module's folder. It sees the `let`s of its fragment, or else of the first file that names it.
+    pub(super) fn template_file(&self, name: &str, text: Spanned<String>, more: &[&str]) -> Template {
+        let owner = self.templates.get(name).and_then(|owner| owner.get().copied());
+        let place = self.of_instance(owner.unwrap_or(text.span.source), more);
+        Template(self.made(text, &place, true))
     }
 
     /// An expression that can use an instance's context and more names.
     pub(super) fn expr(&self, text: Spanned<String>, more: &[&str]) -> Expr {
-        Expr(self.made(text, &self.known(more), self.loose, false))
+        let place = self.of_instance(text.span.source, more);
+        Expr(self.made(text, &place, false))
     }
 
     /// A template that can only use these names, without an instance's context.
     pub(super) fn only_template(&self, text: Spanned<String>, only: &[&str]) -> Template {
-        Template(self.made(text, only, false, true))
+        let place = TextPlace::with_only(text.span.source, only);
+        Template(self.made(text, &place, true))
     }
 
     /// An expression that can only use these names.
     pub(super) fn only_expr(&self, text: Spanned<String>, only: &[&str]) -> Expr {
-        Expr(self.made(text, only, false, false))
+        let place = TextPlace::with_only(text.span.source, only);
+        Expr(self.made(text, &place, false))
     }
 
-    fn known<'k>(&'k self, more: &[&'k str]) -> Vec<&'k str> {
-        let more = more.iter().copied().filter(|name| !self.lets.has(name));
-        self.instance.iter().map(String::as_str).chain(more).collect()
+    fn of_instance<'k>(&'k self, file: SourceId, more: &[&'k str]) -> TextPlace<'k> {
+        let known = self.instance.iter().map(String::as_str).chain(more.iter().copied()).collect();
+        TextPlace { file, known, fixed: &[], loose: self.loose }
     }
 
     /// The names that an expression uses; `None` if it can't be compiled.
     pub(super) fn names_of(&self, text: &Spanned<String>, more: &[&str]) -> Option<BTreeSet<String>> {
-        self.check(text, &self.known(more), self.loose, false)
+        self.check(text, &self.of_instance(text.span.source, more), false)
     }
 
     /// Checks a text, and replaces the names of expressions in it. An expression becomes one line.
-    fn made(&self, text: Spanned<String>, known: &[&str], loose: bool, template: bool) -> Spanned<String> {
-        let Some(used) = self.check(&text, known, loose, template) else { return text };
-        let made = self.lets.put_into(text, TextNames { used: &used, known, loose }, template, &self.cx);
+    fn made(&self, text: Spanned<String>, place: &TextPlace<'_>, template: bool) -> Spanned<String> {
+        let Some(used) = self.check(&text, place, template) else { return text };
+        let names =
+            TextNames { file: place.file, used: &used, known: &place.known, fixed: place.fixed, loose: place.loose };
+        let made = self.lets.put_into(text, names, template, &self.cx);
         if template || !made.value.contains('\n') {
             return made;
         }
         placeless(expr::on_one_line(&made.value), &made, false)
     }
 
-    /// Reports syntax errors and unknown names. With `loose` there may be more names than `known`. Returns the names
-    /// that the text uses.
-    fn check(&self, text: &Spanned<String>, known: &[&str], loose: bool, template: bool) -> Option<BTreeSet<String>> {
+    /// Reports syntax errors and unknown names. Returns the names that the text uses.
+    fn check(&self, text: &Spanned<String>, place: &TextPlace<'_>, template: bool) -> Option<BTreeSet<String>> {
         let names = if template { expr::template_names } else { expr::expression_names };
         let used = match names(&text.value) {
             Ok(used) => used,
@@ -133,23 +163,14 @@ impl Scope {
                 let span = error.range.clone().map_or(text.span, |range| self.cx.place_in(text, &range));
                 let what = if template { "this template" } else { "this expression" };
                 let diag = Diag::at(Code::BadTemplate, span, format!("{what} has a syntax error"));
-                let help =
-                    "the syntax is that of minijinja (Jinja2); `esplan manual modules` lists names, functions, filters";
+                let help = "the syntax is that of minijinja (Jinja2); `esplan manual module-expressions` lists names, functions, filters";
                 self.cx.report(diag.label(error.message).help(help));
                 return None;
             }
         };
-        for name in used.iter().filter(|name| !known.contains(&name.as_str()) && !self.lets.has(name)) {
-            let span = self.cx.word_in(text, name);
-            let diag = |what: String| Diag::at(Code::BadTemplate, span, what);
-            let rest = text.value.get(text.value.find(name.as_str()).unwrap_or_default() + name.len()..);
-            if rest.is_some_and(|rest| rest.trim_start().starts_with('(')) {
-                let diag = diag(format!("there is no function `{name}`"));
-                self.cx.report(suggest(diag, name, filters::FUNCTIONS, "unknown name"));
-            } else if !loose {
-                let known: Vec<&str> = known.iter().copied().chain(self.lets.names()).collect();
-                self.cx.report(suggest(diag(format!("`{name}` is not defined here")), name, &known, "unknown name"));
-            }
+        for name in used.iter().filter(|name| !place.known.contains(&name.as_str()) && !self.lets.has(place.file, name))
+        {
+            self.report_unknown(name, text, place);
         }
         export_names::check(text, template, &self.used_services, &self.cx);
         for unknown in filters::unknown(&text.value, template) {
@@ -162,12 +183,39 @@ impl Scope {
         Some(used)
     }
 
+    fn report_unknown(&self, name: &str, text: &Spanned<String>, place: &TextPlace<'_>) {
+        let diag = |what: String| Diag::at(Code::BadTemplate, self.cx.word_in(text, name), what);
+        let rest = text.value.get(text.value.find(name).unwrap_or_default() + name.len()..);
+        let has_dashes = |own: &&str| own.split('_').any(|part| part == name) && text.contains(&own.replace('_', "-"));
+        if let Some(own) = place.known.iter().copied().chain(self.lets.names(place.file)).find(has_dashes) {
+            let diag = diag(format!("`{name}` is not defined here")).label("`-` subtracts");
+            self.cx.report(diag.help(format!("write `{own}`")));
+        } else if let Some(help) = self.lets.visibility.how_to_take(name) {
+            self.cx.report(diag(format!("`{name}` is not defined here")).label("a name of another file").help(help));
+        } else if rest.is_some_and(|rest| rest.trim_start().starts_with('(')) {
+            let known: Vec<&str> =
+                filters::FUNCTIONS.iter().copied().chain(self.lets.visibility.names(place.file)).collect();
+            self.cx.report(suggest(diag(format!("there is no function `{name}`")), name, &known, "unknown name"));
+        } else if !place.loose {
+            let known: Vec<&str> = place.known.iter().copied().chain(self.lets.names(place.file)).collect();
+            self.cx.report(suggest(diag(format!("`{name}` is not defined here")), name, &known, "unknown name"));
+        }
+    }
+
+    /// Lets a template see the `let`s of a file, unless another file has claimed it.
+    pub(super) fn claim_template(&self, name: &str, file: SourceId) {
+        if let Some(owner) = self.templates.get(name) {
+            owner.get_or_init(|| file);
+        }
+    }
+
     /// Whether the module's folder has a file. Reports a missing one.
     pub(super) fn has_file(&self, name: &Spanned<String>) -> bool {
-        if self.templates.contains(&name.value) {
+        if self.templates.contains_key(&name.value) {
+            self.claim_template(name, name.span.source);
             return true;
         }
-        let known: Vec<&str> = self.templates.iter().map(String::as_str).collect();
+        let known: Vec<&str> = self.templates.keys().map(String::as_str).collect();
         let message = format!("there is no template `{}` in the module's folder", name.value);
         self.cx.report(suggest(Diag::at(Code::Unresolved, name.span, message), &name.value, &known, "no such file"));
         false

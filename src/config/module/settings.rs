@@ -2,10 +2,11 @@
 
 use super::kinds::{expr, named, setting_value, template};
 use super::probe::{Probe, Use, ValueProbe, one_probe, value_probe};
+use super::resource::{RESOURCE, ResourceEntries, undeclared_name};
 use super::scope::Scope;
 use super::texts::{Expr, Template};
-use crate::config::read::report::suggest;
-use crate::config::read::{Part, child, either, flag, name, node, of, prop, span};
+use crate::config::read::report::{duplicate, suggest};
+use crate::config::read::{Node, Part, child, either, flag, later, name, node, of, prop, span};
 use crate::diag::{Code, Diag, Span};
 use crate::primitives::Name;
 use indexmap::IndexMap;
@@ -28,6 +29,8 @@ node! {
         /// How to write it, over `value`.
         write: Probe = child("write", one_probe(Use::WRITE))
             .needed("a setting needs `write`", "no `write`", "add write { http … }"),
+        /// What it stands for, if it comes from a `resource`.
+        entries: Option<ResourceEntries> = later(),
         /// Place in the module's file.
         span: Span = span(),
     }
@@ -39,9 +42,9 @@ pub(super) fn service_settings() -> Part<IndexMap<Name, ServiceSetting>, Scope> 
     let setting = child(WORD, named("the setting's name", "Its name here.", ServiceSetting::parts()));
     setting.unique_node("the setting", "keep one of them").many().collect().check(|_, module, scope| {
         // A setting with a mistake in it still exists.
-        let nodes: Vec<_> = module.children().into_iter().filter(|node| node.name() == WORD).collect();
-        let names = nodes.iter().filter_map(|node| Name::new(node.first_text()?).ok());
-        let known: Vec<&str> = scope.settings.get_or_init(|| names.collect()).iter().map(Name::as_str).collect();
+        let nodes: Vec<_> =
+            module.children().into_iter().filter(|node| [WORD, RESOURCE].contains(&node.name())).collect();
+        let known: Vec<&str> = scope.settings.get_or_init(|| setting_names(&nodes)).iter().map(Name::as_str).collect();
         for entry in nodes.iter().filter_map(|node| node.prop("undo")) {
             if let Some(undo) = entry.raw.value.as_string().filter(|undo| !known.contains(undo)) {
                 let diag = Diag::at(Code::Unresolved, entry.span, format!("the module has no setting `{undo}`"));
@@ -49,6 +52,27 @@ pub(super) fn service_settings() -> Part<IndexMap<Name, ServiceSetting>, Scope> 
             }
         }
     })
+}
+
+/// The names of settings, and those that resources add. Reports a name that both kinds of nodes have.
+fn setting_names(nodes: &[Node<'_>]) -> Vec<Name> {
+    let mut first_nodes: IndexMap<Name, &Node<'_>> = IndexMap::new();
+    for node in nodes {
+        let Some(name) = node.first_text().and_then(|name| Name::new(name).ok()) else { continue };
+        let deletes = node.name() == RESOURCE && node.children().iter().any(|child| child.name() == "delete");
+        for name in undeclared_name(&name).filter(|_| deletes).into_iter().chain([name]) {
+            let first = *first_nodes.entry(name.clone()).or_insert(node);
+            if first.name() != node.name() {
+                node.cx.report(duplicate(
+                    &format!("the setting `{name}`"),
+                    node.span(),
+                    first.span(),
+                    "rename one of them",
+                ));
+            }
+        }
+    }
+    first_nodes.into_keys().collect()
 }
 
 node! {

@@ -44,6 +44,12 @@ impl<T: 'static, S: 'static> Part<T, S> {
         self
     }
 
+    /// Leaves its nodes out of the reference and of suggestions.
+    pub(crate) fn older(mut self) -> Self {
+        self.table.block.iter_mut().for_each(|child| child.is_older = true);
+        self
+    }
+
     fn then<U: 'static>(
         self,
         next: impl Fn(Option<T>, &Node<'_>, &S) -> Option<U> + Send + Sync + 'static,

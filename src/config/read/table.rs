@@ -17,6 +17,8 @@ pub struct Spec {
     pub times: Times,
     /// What it is a kind of, such as `probe`, if other nodes can stand in its place.
     pub kind_of: Option<&'static str>,
+    /// Another node has replaced it: it is still read, and not in the reference.
+    pub is_older: bool,
 }
 
 /// A node's or a property's name.
@@ -120,7 +122,12 @@ impl Spec {
 
     /// The names that the block can have, in order.
     pub fn words(&self) -> impl Iterator<Item = &'static str> + '_ {
-        self.block.iter().filter_map(|child| child.name.word())
+        self.children().filter_map(|child| child.name.word())
+    }
+
+    /// The nodes of its block, without older ones.
+    pub fn children(&self) -> impl Iterator<Item = &Self> {
+        self.block.iter().filter(|child| !child.is_older)
     }
 
     /// Its properties, without older names.

@@ -8,7 +8,7 @@ use crate::plan::rules::{
     Safety, adoptions, certificates, claims, data, disks, failed_rules, hosts, requests, singleton, unanswered,
     unfinished_maintenance, versions,
 };
-use crate::plan::service::{membership, removal};
+use crate::plan::service::{joins, membership, removal};
 use crate::plan::steps::{deletions, descriptions, unfinished_destroy};
 use crate::plan::{PlanInput, Refusal, Request, Warning};
 use std::collections::BTreeSet;
@@ -32,6 +32,7 @@ pub(in crate::plan) fn judge(known: &Known<'_>, safety: &mut Safety) {
     failed_rules::judge(known, safety);
     hosts::judge(&known.input, safety);
     membership::judge(known, safety);
+    joins::judge(known, safety);
     removal::judge(known, safety);
     singleton::judge(&known.input, safety);
     requests::judge(known, safety);

@@ -22,7 +22,7 @@ pub enum Action {
     },
     /// Checks the module's `safe-to-stop` rules and the quorum.
     CheckSafe,
-    /// Runs the module's `before-stop` hooks, and records the settings that they change.
+    /// Runs the module's `before-stop` hooks, and records the settings that they change. A removed voter leaves its service.
     BeforeStop,
     /// Requests a clean stop and waits for it; never kills.
     Stop {
@@ -71,6 +71,8 @@ pub enum Action {
     PutBack,
     /// Writes placed files and renames `current`.
     Switch { from: Option<Digest>, to: Digest },
+    /// Tells the running service of this new member.
+    Join,
     /// Starts the process; `first` adds the arguments of a very first start.
     Start { first: bool },
     /// Sends the reload signal and records it.
@@ -139,6 +141,7 @@ impl Action {
             Self::Stop { .. }
             | Self::StopUnsupervised { .. }
             | Self::Switch { .. }
+            | Self::Join
             | Self::Start { .. }
             | Self::Reload
             | Self::InstallTls { .. }

@@ -46,6 +46,7 @@ kinds! {
     Withdraw = "withdraw";
     PutBack = "put back";
     Switch = "switch";
+    Join = "join";
     Start = "start";
     Reload = "reload";
     InstallTls = "install certificates";
@@ -128,6 +129,7 @@ impl Action {
             Self::Withdraw => ActionKind::Withdraw,
             Self::PutBack => ActionKind::PutBack,
             Self::Switch { .. } => ActionKind::Switch,
+            Self::Join => ActionKind::Join,
             Self::Start { .. } => ActionKind::Start,
             Self::Reload => ActionKind::Reload,
             Self::InstallTls { .. } => ActionKind::InstallTls,

@@ -40,6 +40,11 @@ impl<'a> RemovedInstance<'a> {
     pub(in crate::plan) fn is_up(&self) -> bool {
         self.state == InstanceState::Up
     }
+
+    /// Whether its module can take its vote away in this state.
+    pub(in crate::plan) fn can_leave(&self) -> bool {
+        self.instance.can_resign() && (self.is_up() || self.instance.leaves().all(|leave| !leave.only_if_up))
+    }
 }
 
 /// The removed instances of a service that were observed.

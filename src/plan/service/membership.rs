@@ -31,12 +31,12 @@ pub(in crate::plan) fn judge(known: &Known<'_>, safety: &mut Safety) {
 }
 
 /// An instance that never ran does not count as a member yet.
-fn is_member(facts: &Facts<'_>) -> bool {
+pub(super) fn is_member(facts: &Facts<'_>) -> bool {
     facts.observed.is_some_and(|observed| observed.has_data)
 }
 
 /// Whether an instance does not serve now, and the plan brings it up.
-fn is_brought_up(known: &Known<'_>, facts: &Facts<'_>) -> bool {
+pub(super) fn is_brought_up(known: &Known<'_>, facts: &Facts<'_>) -> bool {
     !facts.is_up() && !facts.needs_nothing() && known.selects(facts)
 }
 
@@ -59,7 +59,7 @@ fn leaving<'a>(known: &Known<'a>, service: &'a DesiredService) -> Vec<&'a Instan
     removed.iter().filter(|removed| removed.instance.votes && removed.runs()).map(RemovedInstance::id).collect()
 }
 
-fn refuse_several(service: &DesiredService, voters: &[&InstanceId], verb: &str, safety: &mut Safety) {
+pub(super) fn refuse_several(service: &DesiredService, voters: &[&InstanceId], verb: &str, safety: &mut Safety) {
     let [first, _, ..] = voters else { return };
     let ids: Vec<String> = voters.iter().map(ToString::to_string).collect();
     let (ids, name) = (ids.join(", "), &service.name);

@@ -2,6 +2,7 @@
 //! are planned, such as the instances that are up at each point. Read `steps.rs` first.
 
 pub(super) mod after_rollout;
+pub(super) mod joins;
 pub(super) mod majority;
 pub(super) mod membership;
 pub(super) mod outage;
@@ -24,6 +25,7 @@ use super::{GateKind, Members, Note, Reason, StepKind};
 use crate::desired::DesiredService;
 use crate::graph::Stage;
 use crate::model::{InstanceId, OnFailure};
+use crate::plan::known::removed;
 use roll::RollOptions;
 use std::collections::BTreeSet;
 
@@ -104,7 +106,11 @@ impl<'p, 'a> Service<'p, 'a> {
 
     /// Adds the gate for the final state of the service, when the module has one.
     pub(super) fn add_converged_gate(&mut self) {
-        if let Some(gate) = &self.declared.module.converged {
+        // The service lists such a voter until it has left, and the removal ends with this gate.
+        let removed = removed::selected(&self.known.input, self.declared);
+        let lists_lost_voter = removed::removes_instances(&self.known.input)
+            && removed.iter().any(|removed| !removed.is_up() && removed.can_leave());
+        if let Some(gate) = self.declared.module.converged.as_ref().filter(|_| !lists_lost_voter) {
             self.add_gate(GateKind::Converged, "converged", gate.within);
         }
     }

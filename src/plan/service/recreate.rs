@@ -1,7 +1,7 @@
 //! A service whose versions can't be mixed: all instances stop, one starts alone, then the others.
 
 use super::roll::{self, RollOptions};
-use super::{Service, ServiceProgress};
+use super::{Service, ServiceProgress, joins};
 use crate::desired::DesiredService;
 use crate::model::Strategy;
 use crate::plan::known::facts::{ChangeLevel, Facts};
@@ -32,6 +32,7 @@ pub(in crate::plan) fn replaced<'f, 'a>(service: &DesiredService, work: &[&'f Fa
 
 /// Stops all of them that run, starts the first one alone, then the others.
 pub(in crate::plan) fn plan<'a>(service: &mut Service<'_, 'a>, replaced: &[&Facts<'a>]) -> ServiceProgress {
+    joins::refuse_start_with_all(service, replaced);
     for facts in replaced {
         service.up.remove(facts.id());
     }

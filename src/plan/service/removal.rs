@@ -143,7 +143,7 @@ impl Removals<'_, '_> {
 /// Whether a removed voter gives up its vote before its stop. Another voter must be up to take it.
 fn resigns(input: &PlanInput<'_>, removed: &RemovedInstance<'_>, up: &BTreeSet<InstanceId>) -> bool {
     let is_other_voter = |id: &InstanceId| input.platform.declared.get(id).is_some_and(|other| other.votes);
-    removed.is_up() && removed.instance.can_resign() && up.iter().any(is_other_voter)
+    removed.can_leave() && up.iter().any(is_other_voter)
 }
 
 /// Refuses a removal after which the voters that stay have no majority of all voters. The removed one is among these,
@@ -179,18 +179,18 @@ fn removal_roll(input: &PlanInput<'_>, removed: &RemovedInstance<'_>, up: &BTree
     let mut actions = Vec::new();
     let drain = drain_before(input, removed);
     actions.extend(drain.map(|drain| Action::Drain { within: drain.within }));
+    if removed.is_up() && !up.is_empty() {
+        actions.push(Action::CheckSafe);
+    }
+    if resigns(input, removed, up) {
+        actions.push(Action::BeforeStop);
+    }
     if removed.runs() {
-        if removed.is_up() && !up.is_empty() {
-            actions.push(Action::CheckSafe);
-        }
-        if resigns(input, removed, up) {
-            actions.push(Action::BeforeStop);
-        }
         actions.push(stop_process(removed.instance, removed.running()));
     }
     actions.push(Action::Withdraw);
-    let after_stop = module.drain.iter().flat_map(|drain| removed.instance.drain_settings(&drain.after_stop));
-    if drain.is_some() || !up.is_empty() && after_stop.count() > 0 {
+    let after_stop = removed.instance.drain_settings(&module.members.after_stop);
+    if drain.is_some() || !up.is_empty() && !after_stop.is_empty() {
         actions.push(Action::PutBack);
     }
     let healthy = module.healthy.as_ref().filter(|_| removed.runs() && !up.is_empty());

@@ -3,9 +3,9 @@
 //! They may need each other: voters a majority, and one tier the data of another. So all of them get their start or their
 //! correction before any of them is judged.
 
-use super::Service;
 use super::roll::{self, RollOptions};
 use super::waves::Waves;
+use super::{Service, joins};
 use crate::inventory::{Doubt, Truth, Verdict};
 use crate::plan::known::facts::{ChangeLevel, Facts, InstanceState};
 use crate::plan::sequence::StepDraft;
@@ -85,6 +85,7 @@ impl<'p, 'a> Service<'p, 'a> {
 
     /// Starts a service that the plan has stopped. Its instances can't return to their previous generations one by one.
     pub(super) fn start_after_outage<'f>(&mut self, stopped: Vec<&'f Facts<'a>>, waiting: Vec<&'f Facts<'a>>) {
+        joins::refuse_start_with_all(self, &stopped);
         let manner = RollOptions { no_rollback: true, ..RollOptions::default() };
         let broken = Broken { stopped, waiting, ..Broken::default() };
         self.bring_up(&broken, Start { wave: Wave::Bootstrap, manner, reason: Some(&Reason::Outage) });
@@ -100,7 +101,10 @@ impl<'p, 'a> Service<'p, 'a> {
             with(|facts| facts.runs_unready() && facts.level >= ChangeLevel::Place)
                 .partition(|facts| self.may_serve(facts));
         self.notes.extend(waiting.iter().copied().map(waited_for));
-        let broken = Broken { stopped: with(|facts| facts.level == ChangeLevel::Start).collect(), stuck, waiting };
+        // Without a member that is up nothing can join. That is refused, unless the others wait for a voter that has joined.
+        let can_join = |facts: &&Facts<'_>| !self.up.is_empty() && joins::must_join(self.known, facts);
+        let (joining, stopped): (Vec<_>, Vec<_>) = with(|facts| facts.level == ChangeLevel::Start).partition(can_join);
+        let broken = Broken { stopped, stuck, waiting };
         match broken.all().as_slice() {
             [] => {}
             [only] => self.repair_batch(&[only]),
@@ -114,6 +118,9 @@ impl<'p, 'a> Service<'p, 'a> {
         let restarted: Vec<&Facts<'a>> = work.iter().copied().filter(|facts| facts.is_repaired_by_restart()).collect();
         if !restarted.is_empty() {
             Waves::one_by_one(self, &restarted);
+        }
+        for facts in joining {
+            joins::add(self, facts);
         }
     }
 

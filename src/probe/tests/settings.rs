@@ -19,6 +19,7 @@ fn with_setting() -> Module {
         undo: None,
         when: None,
         differences: false,
+        entries: None,
         read: ValueProbe { probe: on(ProbeOn::Any, get("")), value: expr("body.now['a.b'] | default(none)") },
         write: on(ProbeOn::Any, probe(put, "status == 200")),
         span: Span::default(),

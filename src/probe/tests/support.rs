@@ -3,9 +3,9 @@
 use crate::desired::{DesiredHost, DesiredProcess, DesiredService, Inputs, Instance, Platform, Supervisor};
 use crate::diag::{Span, Spanned};
 use crate::model::{
-    Digest, Expr, Gate, HostName, HttpMethod, InstanceId, Module, ModuleName, Name, Param, ParamType, Parse, Per,
-    Probe, ProbeKind, ProbeOn, ReleaseNotes, RoleId, Rolling, Rollout, ServiceName, Strategy, Template, TierNames,
-    TransportKind, Version,
+    Digest, Expr, Gate, HostName, HttpMethod, InstanceId, MemberChanges, Module, ModuleName, Name, Param, ParamType,
+    Parse, Per, Probe, ProbeKind, ProbeOn, ReleaseNotes, RoleId, Rolling, Rollout, ServiceName, Strategy, Template,
+    TierNames, TransportKind, Version,
 };
 use crate::probe::{Prober, Tunnels};
 use crate::remote::Local;
@@ -77,7 +77,7 @@ pub(super) fn line(send: &str, until: &str) -> Probe {
 }
 
 pub(super) fn gate(probes: impl Into<Vec<Probe>>) -> Gate {
-    Gate { within: Duration::from_secs(9), probes: probes.into(), heartbeats: None }
+    Gate { within: Duration::from_secs(9), probes: probes.into(), heartbeats: None, span: Span::default() }
 }
 
 pub(super) fn module() -> Module {
@@ -145,6 +145,8 @@ pub(super) fn module() -> Module {
         safe_to_stop: Vec::new(),
         quorum: None,
         by_file: false,
+        members: MemberChanges::default(),
+        resources: Vec::new(),
         strategy: Strategy::Rolling,
         import: None,
         adopt: None,

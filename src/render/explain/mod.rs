@@ -1,18 +1,23 @@
 //! What a module offers and what it does, in words: the text of `esplan explain MODULE`.
 
+mod places;
 mod sentences;
 
 use super::style::wrapped;
 use super::words::{and, duration};
-use crate::model::{Expr, FileContent, Gate, Module, OnChange, Param, Per, Phase, Phases, Probe, Repair, Strategy};
-use sentences::{about, asked, default, heartbeats, hook, inline, kind, probe, requirement, source, syntax, versions};
+use crate::diag::Sources;
+use crate::model::{Expr, FileContent, Gate, Module, OnChange, Param, Per, Probe, Strategy};
+use sentences::{
+    about, default, heartbeats, hook, inline, kind, membership, phase_of, probe, requirement, settled, source, syntax,
+    versions,
+};
 
 /// Columns of a line; expressions that are longer stay whole.
 const WIDTH: usize = 110;
 
 /// What the operator of a service needs to know of its module, as plain text. `verbose` adds the expressions of
-/// conditions that the module also has in words.
-pub fn explain(module: &Module, verbose: bool) -> String {
+/// conditions that the module also has in words. `sources` has the texts of the module.
+pub fn explain(module: &Module, sources: &Sources, verbose: bool) -> String {
     let mut page = ExplainPage { text: String::new(), verbose };
     page.line(0, &format!("{}: {}", module.name.value, module.doc));
     params(&mut page, module);
@@ -29,6 +34,11 @@ pub fn explain(module: &Module, verbose: bool) -> String {
     if !module.alerts.is_empty() {
         page.head("Alerts, where metrics are collected");
         module.alerts.iter().for_each(|rule| page.line(2, &sentences::alert(rule)));
+    }
+    let places = places::rows(module, sources);
+    if !places.is_empty() {
+        page.head("Where its gates and rules are written");
+        page.rows(&places);
     }
     page.text
 }
@@ -349,22 +359,10 @@ fn change(page: &mut ExplainPage, module: &Module) {
             &format!("an instance is drained before its removal, at most {within} without progress{when}{asked}"),
         );
     }
-    if module.by_file {
-        page.line(2, "the list of members is in their files: one joins or is removed at a time");
+    for sentence in membership(module) {
+        page.line(2, sentence);
     }
-    for settled in &module.settled {
-        let read = module.settings.get(&settled.setting).map_or_else(String::new, |setting| asked(&setting.read));
-        let repair = match &settled.repair {
-            Repair::To(value) => value.to_string(),
-            Repair::Worked(value) => inline(value),
-        };
-        let text = format!(
-            "afterwards {} must satisfy {}; otherwise it is set to {repair}",
-            settled.setting,
-            inline(&settled.expect)
-        );
-        page.line(2, &format!("{text}{read}"));
-    }
+    module.settled.iter().for_each(|rule| page.line(2, &settled(module, rule)));
 }
 
 fn jobs(page: &mut ExplainPage, module: &Module) {
@@ -379,22 +377,4 @@ fn jobs(page: &mut ExplainPage, module: &Module) {
             page.line(4, &format!("works on {}, which must be healthy", and(&needs)));
         }
     }
-}
-
-/// A phase of a change in a sentence.
-fn phase_of(phases: &Phases, phase: &Phase) -> String {
-    let set = phase.set.iter().map(|(name, value)| format!("{name} is {}", value.0.value));
-    let set: Vec<String> = set.chain(phase.replace.keys().map(|name| format!("{name} is replaced"))).collect();
-    let what = if phases.begins.is_some() { "settings" } else { "versions" };
-    let mut text = format!("a change of {what} has the phase \"{}\"", phase.name);
-    if !set.is_empty() {
-        text = format!("{text}, in which {}", and(&set));
-    }
-    if phase.no_return {
-        text.push_str("; after it there is no way back");
-    }
-    if !phase.before.is_empty() {
-        text.push_str("; before it these must hold:");
-    }
-    text
 }

@@ -3,7 +3,8 @@
 use super::super::words::{and, duration};
 use crate::model::{
     AlertRule, ArtifactSource, Expr, FileFormat, HeartbeatOrigin, Hook, HttpMethod, Module, Name, NamedNodes, Param,
-    ParamType, Probe, ProbeKind, ProbeOn, RequirementRow, SourceKind, Value, ValueProbe, Version,
+    ParamType, Phase, Phases, Probe, ProbeKind, ProbeOn, Repair, RequirementRow, ResourceEntries, Settled, SourceKind,
+    Value, ValueProbe, Version,
 };
 
 /// An alert: its name, when it fires, and its message.
@@ -249,4 +250,54 @@ pub(super) fn versions(condition: &Expr) -> Option<String> {
 /// An expression on one line.
 pub(super) fn inline(expr: &Expr) -> String {
     expr.0.value.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+/// A phase of a change in a sentence.
+pub(super) fn phase_of(phases: &Phases, phase: &Phase) -> String {
+    let set = phase.set.iter().map(|(name, value)| format!("{name} is {}", value.0.value));
+    let set: Vec<String> = set.chain(phase.replace.keys().map(|name| format!("{name} is replaced"))).collect();
+    let what = if phases.begins.is_some() { "settings" } else { "versions" };
+    let mut text = format!("a change of {what} has the phase \"{}\"", phase.name);
+    if !set.is_empty() {
+        text = format!("{text}, in which {}", and(&set));
+    }
+    if phase.no_return {
+        text.push_str("; after it there is no way back");
+    }
+    if !phase.before.is_empty() {
+        text.push_str("; before it these must hold:");
+    }
+    text
+}
+
+/// How voters join and leave.
+pub(super) fn membership(module: &Module) -> Vec<&'static str> {
+    let sentences = [
+        (module.by_file, "the list of members is in their files: one joins or is removed at a time"),
+        (!module.members.joins.is_empty(), "a new voter is added to the service before its first start, one at a time"),
+        (!module.members.leaves.is_empty(), "a removed voter gives up its vote before its stop"),
+    ];
+    sentences.into_iter().filter(|(applies, _)| *applies).map(|(_, sentence)| sentence).collect()
+}
+
+/// What a setting must be after a rollout.
+pub(super) fn settled(module: &Module, rule: &Settled) -> String {
+    let setting = module.settings.get(&rule.setting);
+    let read = setting.map_or_else(String::new, |setting| asked(&setting.read));
+    match (setting.and_then(|setting| setting.entries.as_ref()), &rule.repair) {
+        (Some(ResourceEntries::Declared(resource)), _) => {
+            format!("keeps the declared {} in the service", resource.name)
+        }
+        (Some(ResourceEntries::Undeclared(resource)), _) => {
+            format!("deletes the undeclared {} that es_cluster made", resource.name)
+        }
+        (None, repair) => {
+            let repair = match repair {
+                Repair::To(value) => value.to_string(),
+                Repair::Worked(value) => inline(value),
+            };
+            let (name, expect) = (&rule.setting, inline(&rule.expect));
+            format!("afterwards {name} must satisfy {expect}; otherwise it is set to {repair}{read}")
+        }
+    }
 }

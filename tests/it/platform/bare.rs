@@ -1,7 +1,9 @@
 //! The module that those of the tests are made from.
 
 use es_cluster::diag::{Span, Spanned};
-use es_cluster::model::{HostRequirements, Module, ModuleName, Per, ReleaseNotes, Rolling, Strategy, TierNames};
+use es_cluster::model::{
+    HostRequirements, MemberChanges, Module, ModuleName, Per, ReleaseNotes, Rolling, Strategy, TierNames,
+};
 
 /// A module that says nothing but its name.
 pub(crate) fn bare_module(name: &str) -> Module {
@@ -59,6 +61,8 @@ pub(crate) fn bare_module(name: &str) -> Module {
         faults: vec![],
         safe_to_stop: vec![],
         by_file: false,
+        members: MemberChanges::default(),
+        resources: Vec::new(),
         drain: None,
         quorum: None,
         strategy: Strategy::Rolling,

@@ -10,8 +10,8 @@ use es_cluster::diag::{Span, Spanned};
 use es_cluster::model::Bundle;
 use es_cluster::model::{
     CanaryScope, Digest, Drain, DrainSetting, Expr, Gate, Hook, HostName, InstanceId, Module, ModuleName, Name,
-    OnChange, OnFailure, Parse, Per, Probe, ProbeKind, ProbeOn, Repair, RoleId, Rolling, Rollout, SafetyRule,
-    ServiceName, Settled, Strategy, SupervisorKind, TierNames, TransportKind, ValueProbe, Version,
+    OlderDrainNodes, OnChange, OnFailure, Parse, Per, Probe, ProbeKind, ProbeOn, Repair, RoleId, Rolling, Rollout,
+    SafetyRule, ServiceName, Settled, Strategy, SupervisorKind, TierNames, TransportKind, ValueProbe, Version,
 };
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -58,7 +58,12 @@ fn probe(twice: bool) -> Probe {
 
 #[expect(clippy::unnecessary_wraps, reason = "the fields of a module are options")]
 fn gate(within: u64, twice: bool) -> Option<Gate> {
-    Some(Gate { within: Duration::from_secs(within), probes: vec![probe(twice)], heartbeats: None })
+    Some(Gate {
+        within: Duration::from_secs(within),
+        probes: vec![probe(twice)],
+        heartbeats: None,
+        span: Span::default(),
+    })
 }
 
 fn module(index: usize, spec: &ServiceSpec) -> Module {
@@ -95,8 +100,7 @@ fn module(index: usize, spec: &ServiceSpec) -> Module {
         left: ValueProbe { probe: probe(false), value: Expr(spanned("[]".to_owned())) },
         stuck: None,
         finish: vec![],
-        resign: vec![],
-        after_stop: vec![],
+        older: OlderDrainNodes::default(),
     };
     Module {
         name: name(index),

@@ -1,5 +1,6 @@
 //! The gates of the modules in tests.
 
+use crate::diag::Span;
 use crate::model::{Gate, Parse, Probe, ProbeKind, ProbeOn};
 use std::time::Duration;
 
@@ -19,5 +20,5 @@ pub(super) fn probe() -> Probe {
 }
 
 pub(super) fn gate(within: u64) -> Gate {
-    Gate { within: Duration::from_secs(within), probes: vec![probe()], heartbeats: None }
+    Gate { within: Duration::from_secs(within), probes: vec![probe()], heartbeats: None, span: Span::default() }
 }

@@ -2,7 +2,9 @@
 
 use super::gate::gate;
 use super::spanned;
-use crate::model::{HostRequirements, Module, ModuleName, Per, ReleaseNotes, Rolling, Strategy, TierNames};
+use crate::model::{
+    HostRequirements, MemberChanges, Module, ModuleName, Per, ReleaseNotes, Rolling, Strategy, TierNames,
+};
 
 /// A module with a `ready` and a `healthy` gate, rolled one by one.
 pub(crate) fn module(module: &str) -> Module {
@@ -60,6 +62,8 @@ pub(crate) fn module(module: &str) -> Module {
         safe_to_stop: vec![],
         quorum: None,
         by_file: false,
+        members: MemberChanges::default(),
+        resources: Vec::new(),
         strategy: Strategy::Rolling,
         import: None,
         adopt: None,

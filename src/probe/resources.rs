@@ -1,0 +1,174 @@
+//! Compares the entries of a `resource` with the declared ones, and sends the requests that remove the differences.
+
+use super::scope::ProbeScope;
+use super::source::ProbeSource;
+use crate::expr::{Context, ExprError};
+use crate::inventory::printable;
+use crate::model::{EntryState, Expr, Probe, Resource, ResourceEntries, ServiceSetting, of_service};
+use serde_json::{Map, Value, json};
+use std::collections::BTreeSet;
+
+/// Longest message, in characters.
+const LONGEST: usize = 700;
+
+/// An entry that is not as declared.
+struct EntryDifference {
+    name: String,
+    state: EntryState,
+    /// The declared entry; of an undeclared one only its name.
+    row: Value,
+    /// The entry that exists, or `null`.
+    present: Value,
+}
+
+/// The state of each entry that differs, by its name; `null` while the service has no such API.
+pub(super) async fn read(
+    setting: &ServiceSetting,
+    entries: &ResourceEntries,
+    scope: &ProbeScope<'_>,
+) -> Result<Value, String> {
+    let state = |one: EntryDifference| (one.name, Value::from(one.state.word()));
+    let differences = differences(setting, entries, scope).await?;
+    Ok(differences.map_or(Value::Null, |differences| differences.into_iter().map(state).collect()))
+}
+
+/// Removes the differences that exist now: the plan may have been made while the service was down, or long ago. Then
+/// reads again, because a service may accept a request and store something else.
+pub(super) async fn write(
+    setting: &ServiceSetting,
+    entries: &ResourceEntries,
+    scope: &ProbeScope<'_>,
+) -> Result<(), String> {
+    let (ResourceEntries::Declared(resource) | ResourceEntries::Undeclared(resource)) = entries;
+    let no_api = || format!("the service has no API for its {} yet", resource.name);
+    let found = differences(setting, entries, scope).await?.ok_or_else(no_api)?;
+    let (foreign, own): (Vec<_>, Vec<_>) = found.iter().partition(|one| one.state == EntryState::Foreign);
+    let exists = |one: &&EntryDifference| matches!(one.state, EntryState::Changed | EntryState::TakenOver);
+    let (updated, others): (Vec<_>, Vec<_>) = own.into_iter().partition(|one| resource.update.is_some() && exists(one));
+    send(&setting.write, &others, resource, scope).await?;
+    if let Some(update) = &resource.update {
+        send(&of_service(update), &updated, resource, scope).await?;
+    }
+    none_of(&foreign, "not made by es_cluster")?;
+    // The answers of a module's case don't change.
+    if found.is_empty() || matches!(scope.source, ProbeSource::Case(_)) {
+        return Ok(());
+    }
+    let left = differences(setting, entries, scope).await?.ok_or_else(no_api)?;
+    none_of(&left.iter().collect::<Vec<_>>(), "still not as declared, although the service has accepted the request")
+}
+
+/// An error that names these entries, if there are any.
+fn none_of(differences: &[&EntryDifference], says: &str) -> Result<(), String> {
+    let names: Vec<&str> = differences.iter().map(|one| one.name.as_str()).collect();
+    if names.is_empty() { Ok(()) } else { Err(printable(&format!("{}: {says}", names.join(", ")), LONGEST)) }
+}
+
+async fn send(
+    request: &Probe,
+    differences: &[&EntryDifference],
+    resource: &Resource,
+    scope: &ProbeScope<'_>,
+) -> Result<(), String> {
+    let at_once = if resource.together { differences.len().max(1) } else { 1 };
+    for chunk in differences.chunks(at_once) {
+        let mut scope = scope.clone();
+        scope.names.insert("rows".to_owned(), chunk.iter().map(|one| one.row.clone()).collect());
+        let only = chunk.first().filter(|_| !resource.together);
+        if let Some(only) = only {
+            scope.names.extend([("row".to_owned(), only.row.clone()), ("present".to_owned(), only.present.clone())]);
+        }
+        let entry = only.map_or_else(String::new, |one| format!("{}: ", printable(&one.name, LONGEST)));
+        let verdict = scope.verdict(request).await;
+        if !verdict.holds() {
+            return Err(format!("{entry}{}", verdict.says));
+        }
+    }
+    Ok(())
+}
+
+/// `None` while the service has no such API.
+async fn differences(
+    setting: &ServiceSetting,
+    entries: &ResourceEntries,
+    scope: &ProbeScope<'_>,
+) -> Result<Option<Vec<EntryDifference>>, String> {
+    let result = scope.judge(&setting.read.probe).await;
+    let context = result.context.filter(|_| result.verdict.holds()).ok_or_else(|| result.verdict.says.clone())?;
+    // The answer is left out: it may have the credentials of others.
+    let unreadable = |why: &str| printable(&format!("its entries can't be compared: {why}"), LONGEST);
+    let present = match context.eval(&setting.read.value.0).map_err(|error| unreadable(&error.to_string()))? {
+        Value::Null => return Ok(None),
+        Value::Object(present) => present,
+        _ => return Err(unreadable("`value` of `read` must give a map of them by name")),
+    };
+    let compared = match entries {
+        ResourceEntries::Declared(resource) => ResourceState { resource, context, present }.declared(),
+        ResourceEntries::Undeclared(resource) => ResourceState { resource, context, present }.undeclared(),
+    };
+    compared.map(Some).map_err(|why| unreadable(&why))
+}
+
+/// A resource, and the entries that its service has.
+struct ResourceState<'a> {
+    resource: &'a Resource,
+    context: Context,
+    present: Map<String, Value>,
+}
+
+impl ResourceState<'_> {
+    fn declared(&self) -> Result<Vec<EntryDifference>, String> {
+        let mut differences = Vec::new();
+        for (name, row) in self.wanted()? {
+            let present = self.present.get(&name);
+            let state = present.map_or(Ok(Some(EntryState::New)), |present| self.state_of(&row, present));
+            if let Some(state) = state.map_err(|error| format!("{name}: {error}"))? {
+                differences.push(EntryDifference { name, state, row, present: present.cloned().unwrap_or_default() });
+            }
+        }
+        Ok(differences)
+    }
+
+    fn undeclared(&self) -> Result<Vec<EntryDifference>, String> {
+        let declared: BTreeSet<String> = self.wanted()?.into_iter().map(|(name, _)| name).collect();
+        let Some(ours) = &self.resource.ours else { return Ok(Vec::new()) };
+        let mut differences = Vec::new();
+        for (name, present) in self.present.iter().filter(|(name, _)| !declared.contains(*name)) {
+            let is_ours = self.context.with(&json!({ "present": present })).eval_bool(&ours.condition.0);
+            if is_ours.map_err(|error| format!("{name}: {error}"))? {
+                let (row, present) = (json!({ "name": name }), present.clone());
+                differences.push(EntryDifference { name: name.clone(), state: EntryState::Undeclared, row, present });
+            }
+        }
+        Ok(differences)
+    }
+
+    /// The declared entries with their names.
+    fn wanted(&self) -> Result<Vec<(String, Value)>, String> {
+        const SHAPE: &str = "`wanted` must give a list of maps, each with a text as its `name`";
+        let Value::Array(rows) = self.context.eval(&self.resource.wanted.0).map_err(|error| error.to_string())? else {
+            return Err(SHAPE.to_owned());
+        };
+        let mut names = BTreeSet::new();
+        let with_name = |row: Value| {
+            let name = row.get("name").and_then(Value::as_str).ok_or(SHAPE)?.to_owned();
+            if names.insert(name.clone()) { Ok((name, row)) } else { Err(format!("`wanted` has {name} twice")) }
+        };
+        rows.into_iter().map(with_name).collect()
+    }
+
+    /// How an entry that exists differs from the declared one.
+    fn state_of(&self, row: &Value, present: &Value) -> Result<Option<EntryState>, ExprError> {
+        let context = self.context.with(&json!({ "row": row, "present": present }));
+        let holds =
+            |condition: Option<&Expr>, without: bool| condition.map_or(Ok(without), |one| context.eval_bool(&one.0));
+        let ours = self.resource.ours.as_ref();
+        Ok(if holds(ours.map(|ours| &ours.condition), true)? {
+            (!holds(self.resource.same.as_ref(), true)?).then_some(EntryState::Changed)
+        } else if holds(ours.and_then(|ours| ours.take_over.as_ref()), false)? {
+            Some(EntryState::TakenOver)
+        } else {
+            (!holds(ours.and_then(|ours| ours.accept.as_ref()), false)?).then_some(EntryState::Foreign)
+        })
+    }
+}

@@ -73,7 +73,7 @@ processors:
 {#- After an error a receiver sends the same records again, as the processors have left them. #}
 {%- set is_new = 'log.attributes["uid"] == nil and IsString(log.body)' %}
 {%- for source in all %}
-{%- set zone = ', ' ~ as_literal(source.zone) if source.zone else '' %}
+{%- set zone = ', ' ~ source.zone | ottl_string if source.zone else '' %}
   {{ 'transform/time/' ~ source.id }}:
     error_mode: silent
     log_statements:
@@ -94,7 +94,7 @@ processors:
       - {{ 'set(log.severity_text, ' ~ value ~ ') where IsString(' ~ value ~ ')' }}
 {%- endfor %}
 {%- endif %}
-      - {{ 'set(log.cache, ExtractPatterns(log.cache["text"], ' ~ as_literal(source.time ~ level_pattern) ~ '))' }}
+      - {{ 'set(log.cache, ExtractPatterns(log.cache["text"], ' ~ (source.time ~ level_pattern) | ottl_string ~ '))' }}
       - set(log.severity_text, log.cache["level"]) where log.cache["level"] != nil and log.cache["level"] != ""
 {%- for date, layout in [(['year', 'month', 'day'], '%Y %m %d %T'), (['y', 'mon', 'mday'], '%Y %b %d %T')] %}
 {%- set parts = 'log.cache["' ~ (date + ['clock']) | join('"], log.cache["') ~ '"]' %}
@@ -110,7 +110,7 @@ processors:
     log_statements:
     - context: resource
       statements:
-      - {{ 'set(resource.attributes["host.name"], ' ~ as_literal(host.name) ~ ') where resource.attributes["host.name"] == nil' }}
+      - {{ 'set(resource.attributes["host.name"], ' ~ host.name | ottl_string ~ ') where resource.attributes["host.name"] == nil' }}
     - context: log
       statements:
       - set(log.attributes["uid"], UUID()) where log.attributes["log.file.record_offset"] == nil and log.attributes["uid"] == nil

@@ -17,27 +17,27 @@ struct Mistake {
 
 const MISTAKES: &[Mistake] = &[
     Mistake {
-        file: "fragments/kafka-gates.kdl",
+        file: "kafka/gates.kdl",
         edit: ["body.brokers | length >= service.expected", "body.brokers | length > 0"],
         found_by: ["kafka", "a broker is not registered"],
     },
     Mistake {
-        file: "fragments/kafka-rollout.kdl",
+        file: "kafka/rollout.kdl",
         edit: ["stopping_ids, 'spare')", "stopping_ids)"],
         found_by: ["kafka", "a topic needs all its replicas for writes"],
     },
     Mistake {
-        file: "fragments/kafka-rollout.kdl",
+        file: "kafka/rollout.kdl",
         edit: ["kafka spare=#true", "kafka"],
         found_by: ["kafka", "all replicas are in sync, and all controllers follow their leader"],
     },
     Mistake {
-        file: "fragments/kafka-upgrade.kdl",
+        file: "kafka/upgrade.kdl",
         edit: ["quorum_ids + leaving", "quorum_ids"],
         found_by: ["kafka", "it can replace one that is removed in order"],
     },
     Mistake {
-        file: "fragments/kafka-gates.kdl",
+        file: "kafka/gates.kdl",
         edit: ["awake == body.quorum.voters | length", "awake > 1"],
         found_by: ["kafka", "a controller is silent"],
     },
@@ -47,7 +47,7 @@ const MISTAKES: &[Mistake] = &[
         found_by: ["kafka", "two brokers have two replicas, and one may stop"],
     },
     Mistake {
-        file: "fragments/kafka-listeners.kdl",
+        file: "kafka/listeners.kdl",
         edit: ["row.client_auth == 'required'", "row.client_auth == 'none'"],
         found_by: ["kafka", "a Beat gets its account"],
     },
@@ -70,23 +70,23 @@ const MISTAKES: &[Mistake] = &[
         found_by: ["zookeeper", "each member has its id and the list of all members"],
     },
     Mistake {
-        file: "fragments/search-gates.kdl",
+        file: "shared/search/gates.kdl",
         edit: ["not body.timed_out and ", ""],
         found_by: ["opensearch", "the master has not worked off its queue"],
     },
     Mistake {
-        file: "fragments/search-rollout.kdl",
-        edit: ["only_copies_here + only_copies_of_others", "only_copies_here"],
+        file: "shared/search/rollout.kdl",
+        edit: ["+ only_copies_of_others", "+ (only_copies_of_others if false else [])"],
         found_by: ["opensearch", "a node that was started by hand is recognised by its address"],
     },
     Mistake {
-        file: "fragments/search-rollout.kdl",
+        file: "shared/search/rollout.kdl",
         edit: ["'state', 'in', ['STARTED', 'RELOCATING']", "'state', 'ne', 'UNASSIGNED'"],
         found_by: ["opensearch", "a node with the only started copy of a shard can't stop"],
     },
     Mistake {
-        file: "fragments/search.kdl",
-        edit: ["when=\"https or is_secured\"", "when=\"https\""],
+        file: "shared/search/node.kdl",
+        edit: ["when=\"https or is_secured\"", "when=\"https or is_secured and false\""],
         found_by: ["opensearch", "a request to a secured service has its CA and its login in a file"],
     },
     Mistake {
@@ -95,7 +95,7 @@ const MISTAKES: &[Mistake] = &[
         found_by: ["opensearch", "2.18 can't go to 3"],
     },
     Mistake {
-        file: "fragments/search-rollout.kdl",
+        file: "shared/search/rollout.kdl",
         edit: ["no-return \"version_below(from, to)\"", "no-return \"false\""],
         found_by: ["elasticsearch", "a new minor version has no phase, and is a point of no return"],
     },
@@ -105,12 +105,12 @@ const MISTAKES: &[Mistake] = &[
         found_by: ["elasticsearch", "6.x has its own names for roles, ports and discovery"],
     },
     Mistake {
-        file: "fragments/beat.kdl",
+        file: "shared/beats/common.kdl",
         edit: ["sent.dropped * 2 <= sent.acked", "sent.dropped <= sent.acked"],
         found_by: ["filebeat", "one instance drops more than a third"],
     },
     Mistake {
-        file: "fragments/dashboards.kdl",
+        file: "shared/search/dashboards.kdl",
         edit: ["['green', 'available']", "['green', 'yellow', 'available']"],
         found_by: ["kibana", "yellow is not healthy"],
     },

@@ -309,8 +309,8 @@ const QUICK_JAVA: &str = "-XX:TieredStopAtLevel=1";
 
 fn start_java_quickly(modules: &Path) {
     const USUAL: &str = "jvm-options type=\"list\" default=\"\"";
-    for fragment in ["java.kdl", "search.kdl"] {
-        let path = modules.join("fragments").join(fragment);
+    for fragment in ["shared/java/command.kdl", "shared/search/node.kdl"] {
+        let path = modules.join(fragment);
         let text = fs::read_to_string(&path).expect("a fragment");
         assert!(text.contains(USUAL), "{text}");
         let quick = USUAL.replace("\"\"", &format!("\"{QUICK_JAVA}\""));

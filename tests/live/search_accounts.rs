@@ -74,7 +74,7 @@ fn passwords_change(lab: &Lab) -> String {
     put(lab, "new.password", "second of ops");
     lab.edit(r#""ops.password" from="file""#, r#""new.password" from="file" { previous "ops.password" from="file"; }"#);
     let changed = lab.esapply(&[]).expect(0).text();
-    assert!(changed.contains("app: changed") && changed.contains("ops: changed"), "{changed}");
+    assert!(changed.contains("app=changed") && changed.contains("ops=changed"), "{changed}");
     for (login, status) in [(APP, 401), (OPS, 401), ("app:second of app", 200), ("ops:second of ops", 200)] {
         assert_eq!(client(lab, login).status("GET", "/logs-1/_count"), status, "{login}");
     }
@@ -122,7 +122,7 @@ fn accounts_follow_the_file_without_a_restart() {
     lab.edit(APP_LINES, "");
     lab.edit(MAPPING, "");
     let deleted = lab.esapply(&[]).expect(0).text();
-    assert!(deleted.contains(r#"undeclared-accounts: app -> "deleted""#), "{deleted}");
+    assert!(deleted.contains(r#"undeclared-accounts: app=undeclared -> "deleted""#), "{deleted}");
     for entry in ["internalusers/app", "roles/logs", "rolesmapping/readall"] {
         assert_eq!(client(&lab, "ops:second of ops").status("GET", &format!("{API}/{entry}")), 404, "{entry}");
     }

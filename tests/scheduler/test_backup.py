@@ -10,8 +10,8 @@ from typing import Any, Dict, List
 from unittest import mock
 
 sys.path.extend(
-    str(Path(__file__).resolve().parents[2] / "modules/fragments" / name)
-    for name in ("reindex", "search-backup", "http")
+    str(Path(__file__).resolve().parents[2] / "modules/shared" / name)
+    for name in ("search/reindex", "search/backup", "common/http")
 )
 
 import backup

@@ -8,7 +8,7 @@ from typing import Any, Dict
 from unittest import mock
 
 sys.path.extend(
-    str(Path(__file__).resolve().parents[2] / "modules/fragments" / name) for name in ("log-retention", "http")
+    str(Path(__file__).resolve().parents[2] / "modules/shared" / name) for name in ("collector/retention", "common/http")
 )
 
 import expire

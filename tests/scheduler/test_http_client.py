@@ -11,7 +11,7 @@ import unittest
 from pathlib import Path
 from unittest import mock
 
-sys.path.append(str(Path(__file__).resolve().parent.parent.parent / "modules/fragments/http"))
+sys.path.append(str(Path(__file__).resolve().parent.parent.parent / "modules/shared/common/http"))
 
 from certificates import certificate_for
 from http_client import Access, Client, Endpoint, Misconfigured, NoAnswer, Refused

@@ -9,8 +9,8 @@ import unittest
 from pathlib import Path
 from typing import Any, Tuple
 
-FRAGMENTS = Path(__file__).resolve().parent.parent.parent / "modules/fragments"
-sys.path += [str(FRAGMENTS / "reindex"), str(FRAGMENTS / "lifecycle"), str(FRAGMENTS / "http")]
+FRAGMENTS = Path(__file__).resolve().parent.parent.parent / "modules/shared"
+sys.path += [str(FRAGMENTS / "search/reindex"), str(FRAGMENTS / "search/lifecycle"), str(FRAGMENTS / "common/http")]
 
 import lifecycle
 from search_service import SearchService

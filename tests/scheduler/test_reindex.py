@@ -11,8 +11,8 @@ from pathlib import Path
 from typing import Any, Dict, List, Tuple
 from unittest import mock
 
-FRAGMENTS = Path(__file__).resolve().parent.parent.parent / "modules/fragments"
-sys.path += [str(FRAGMENTS / "reindex"), str(FRAGMENTS / "http")]
+FRAGMENTS = Path(__file__).resolve().parent.parent.parent / "modules/shared"
+sys.path += [str(FRAGMENTS / "search/reindex"), str(FRAGMENTS / "common/http")]
 
 import cluster
 import indices

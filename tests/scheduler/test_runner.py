@@ -11,7 +11,7 @@ from typing import Dict, List
 from unittest import mock
 
 HERE = os.path.dirname(os.path.realpath(__file__))
-sys.path[:0] = [HERE, os.path.join(HERE, "../../modules/scheduler"), os.path.join(HERE, "../../modules/fragments/http")]
+sys.path[:0] = [HERE, os.path.join(HERE, "../../modules/scheduler"), os.path.join(HERE, "../../modules/shared/common/http")]
 
 from runner import Runner  # noqa: E402
 from work import Command, Host  # noqa: E402

@@ -10,7 +10,7 @@ import unittest
 from pathlib import Path
 from urllib.parse import parse_qs, urlsplit
 
-sys.path.extend(str(Path(__file__).resolve().parents[2] / "modules" / one) for one in ("scheduler", "fragments/http"))
+sys.path.extend(str(Path(__file__).resolve().parents[2] / "modules" / one) for one in ("scheduler", "shared/common/http"))
 
 from certificates import certificate_for
 from claims import NoAnswer
@@ -68,7 +68,7 @@ class Programs(unittest.TestCase):
 
     def run_program(self, program, *words):
         """As on a host: beside the client, without an environment, and without packages of the host's Python."""
-        for file in (program, "fragments/http/http_client.py"):
+        for file in (program, "shared/common/http/http_client.py"):
             shutil.copy(MODULES / file, self.folder)
         command = [sys.executable, "-S", Path(program).name, *words]
         ran = subprocess.run(command, cwd=self.folder, env={}, capture_output=True, text=True, check=False)

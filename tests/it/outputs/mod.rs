@@ -84,7 +84,8 @@ fn with_wrong_password(mut inventory: Inventory) -> Inventory {
 /// The setting of a repository that OpenSearch does not know yet.
 fn without_repository(mut inventory: Inventory) -> Inventory {
     let settings = &mut inventory.services.get_mut(&search()).expect("a service").settings;
-    settings.insert(Name::new("repository").expect("a name"), Ok(json!({ "keeps": {}, "conflict": null })));
+    settings.insert(Name::new("repository").expect("a name"), Ok(json!({ "backups": "new" })));
+    settings.insert(Name::new("refuse.foreign-repository").expect("a name"), Ok(json!("")));
     inventory
 }
 
@@ -230,7 +231,9 @@ fn a_job_that_can_delete_existing_data_is_a_point_of_no_return() {
 #[test]
 fn a_leader_that_votes_is_not_counted_among_the_waves() {
     paused(async {
-        let file = format!("{FILE}\nrollout {{ batch \"safe\"; }}\n");
+        let more_hosts = "hosts {\nnode4 address=\"10.0.0.4\" number=4\nnode5 address=\"10.0.0.5\" number=5";
+        let file = edited(&edited(FILE, "hosts {", more_hosts), "kafka on=\"node[1-3]", "kafka on=\"node[1-5]");
+        let file = format!("{file}\nrollout {{ batch \"safe\" up-to=2; }}\n");
         let mut logs = LogPlatform::new(&file);
         logs.apply().await.assert_done();
         logs.declare(&edited(&file, "acls \"strict\"", "acls \"strict\"; heap \"2g\""));

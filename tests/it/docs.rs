@@ -115,7 +115,9 @@ fn is_known(text: &str) -> bool {
         })
     }
     let parsed = KdlDocument::parse_v2(text);
-    parsed.is_ok_and(|document| config::languages().iter().any(|(_, top)| nodes(document.nodes(), top)))
+    let [(_, cluster), (_, module_file)] = config::languages();
+    let fragment = module_file.child("module").expect("the node");
+    parsed.is_ok_and(|document| [cluster, module_file, fragment].iter().any(|top| nodes(document.nodes(), top)))
 }
 
 /// Code within a line that begins like a node of `cluster.kdl` is a node of the language.
@@ -198,12 +200,12 @@ fn every_command_is_understood() {
 #[test]
 fn the_built_in_modules_on_the_page_are_real_ones() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let page = fs::read_to_string(root.join("docs/modules.md")).expect("the page");
+    let page = fs::read_to_string(root.join("docs/module-files.md")).expect("the page");
     let shown: Vec<String> = blocks(&page).into_iter().filter(|block| block.starts_with("module ")).collect();
     for name in ["memcached", "libevent"] {
         let module = fs::read_to_string(root.join(format!("modules/{name}.kdl"))).expect("the module");
         assert!(module.lines().count() < 60, "{name} is short enough to be a first one");
-        assert!(shown.iter().any(|block| block == module.trim_end()), "docs/modules.md shows {name} as it was");
+        assert!(shown.iter().any(|block| block == module.trim_end()), "the page shows {name} as it was");
     }
 }
 

@@ -69,8 +69,11 @@ mod membership;
 mod metrics;
 mod mirror;
 mod mirror_commands;
+mod module_apis;
 mod module_cases;
+mod module_guide;
 mod module_mistakes;
+mod module_names;
 mod modules;
 #[cfg(feature = "mutants")]
 mod mutants;

@@ -151,33 +151,3 @@ fn the_backup_of_the_manual_passes_its_case() {
     let did = esplan(with_module("ledger", module, case).path(), &["modules", "test", "ledger"]);
     assert_eq!(did.code, 0, "{did:?}");
 }
-
-/// The cases of the manual pass, and the manual shows what the command prints.
-#[test]
-fn the_cases_of_the_manual_are_real_ones() {
-    let is_cases = |block: &&String| block.starts_with("case ") || block.starts_with("platform ");
-    let kdl = blocks("modules.md", "kdl");
-    let module = |name: &str| kdl.iter().find(|block| block.starts_with(&format!("module \"{name}\""))).expect(name);
-    let test =
-        |name: &str, cases: &str| esplan(with_module(name, module(name), cases).path(), &["modules", "test", name]);
-    let cases: Vec<&String> = kdl.iter().filter(is_cases).collect();
-    let [first, second, reporter, shards, tables, copies, shop, broker, queue, mesh] = cases[..] else {
-        panic!("test the new cases of the page too")
-    };
-    assert_eq!(test("files", first).stdout.trim_end(), blocks("modules.md", "console")[0]);
-    assert_eq!(test("files", &format!("{first}\n{second}")).stdout, "files  2 cases\n\n2 passed, 0 failed\n");
-    let log = &blocks("module-tests.md", "kdl")[0];
-    let of_gates = [("shards", shards), ("tables", tables), ("copies", copies), ("log", log)];
-    let others = [("reporter", reporter), ("shop", shop), ("broker", broker), ("queue", queue), ("mesh", mesh)];
-    for (name, cases) in of_gates.into_iter().chain(others) {
-        let did = test(name, cases);
-        assert_eq!(did.code, 0, "{did:?}");
-    }
-    let did = test("log", &log.replace("isr=\"\"", "isr=\"\" leader=2"));
-    assert!(did.stdout.starts_with(&blocks("module-tests.md", "console")[0]), "{did:?}");
-    let exported = test(
-        "index",
-        "case \"it\" { roles { index on=\"node1\"; }; exports metrics=\"http://192.0.2.1:9200/metrics\"; }",
-    );
-    assert_eq!(exported.code, 0, "{exported:?}");
-}

@@ -34,6 +34,7 @@ mod disks;
 mod effects;
 mod elasticsearch;
 mod ensemble;
+mod etcd;
 mod faults;
 mod first_page;
 mod flow;

@@ -1,4 +1,4 @@
-//! A real cache. Its module was written from the documentation alone (`docs/modules.md`, "A first module").
+//! A real cache, whose module `docs/module-files.md` shows.
 
 use crate::lab::{Lab, signal, until};
 use std::fs;

@@ -1,0 +1,101 @@
+//! `resource` and `members`, when a service answers badly or the declaration asks for too much.
+
+use crate::module_cases::{esplan, with_module};
+use crate::module_guide::{module_of_guide, tutorial_steps};
+
+#[track_caller]
+fn assert_passes(name: &str, module: &str, cases: &str) {
+    let did = esplan(with_module(name, module, cases).path(), &["modules", "test", name]);
+    assert_eq!(did.code, 0, "{}{}", did.stdout, did.stderr);
+}
+
+#[test]
+fn an_answer_that_can_not_be_compared_is_never_taken_for_no_difference() {
+    let case = |answer: &str, says: &str| {
+        format!(
+            r#"case "it" {{
+                roles {{ mailer on="node1" {{ queue "a"; }} }}
+                answer "GET /queues" {answer}
+                writes "queues" value=1 holds=#false says="{says}" {{ lacks "POST" "PUT"; }}
+                writes "undeclared-queues" value=1 holds=#false says="{says}" {{ lacks "DELETE"; }}
+            }}"#
+        )
+    };
+    let cases = [
+        case(r#""{}" status=500"#, "500"),
+        case(r#""[]""#, "must give a map"),
+        case(r#""null""#, "has no API for its queues yet"),
+        case(r##"#"{"a": null, "b": null}"#"##, "can't be compared"),
+    ];
+    assert_passes("mailer", &module_of_guide("mailer").replace(" | default('')", ""), &cases.join("\n"));
+}
+
+#[test]
+fn a_failed_request_names_its_entry_and_an_entry_of_others_is_never_written() {
+    let cases = r##"
+        case "refused" {
+            roles { mailer on="node1" { queue "a"; queue "b"; } }
+            answer "GET /queues" "{}"
+            answer "/queues/a" "full" status=507
+            writes "queues" value=1 holds=#false says="a: " { lacks "/queues/b"; }
+        }
+        case "foreign" {
+            roles { mailer on="node[1-2]" { queue "a"; queue "b"; } }
+            down "node1"
+            answer "GET /queues" #"{"a": {"owner": "ann"}}"#
+            answer "/queues/"
+            writes "queues" value=1 holds=#false says="a: not made by es_cluster" { has "POST /queues/b"; lacks "/queues/a"; }
+        }"##;
+    assert_passes("mailer", &module_of_guide("mailer"), cases);
+}
+
+#[test]
+fn mistakes_in_a_resource_are_found_when_its_module_is_read() {
+    for (from, to, says) in [
+        ("ours \"", "// \"", "a resource with `delete` needs `ours`"),
+        ("resource \"queues\"", "resource \"queues\" together=#true", "with `together` a request has no `row`"),
+        ("params {", "params { rows type=\"int\" default=1;", "a resource has a variable `rows`"),
+    ] {
+        let module = module_of_guide("mailer").replace(from, to);
+        let did = esplan(with_module("mailer", &module, "").path(), &["explain", "mailer"]);
+        assert!(did.code == 1 && did.stderr.contains(says), "{did:?}");
+    }
+}
+
+#[test]
+fn voters_join_one_at_a_time_and_not_while_another_one_leaves() {
+    let (module, _) = tutorial_steps().pop().expect("the whole module");
+    let case = |hosts: &str, expected: &str| {
+        format!(
+            r#"case "it" platform="three" {{ before platform="three"; roles {{ etcd on="{hosts}"; }}; plan {{ {expected}; }} }}"#
+        )
+    };
+    let cases = [
+        r#"platform "three" { versions { etcd "3.4.23"; }; roles { etcd on="node[1-3]"; } }"#.to_owned(),
+        case(
+            "node[1-5]",
+            r#"has "etcd@node4, etcd@node5 would join etcd at the same time" "1 add etcd@node[4-5], one after the other""#,
+        ),
+        case("node[2-4]", r#"has "etcd@node4 would join etcd before etcd@node1 has left""#),
+        case("node[4-6]", r#"has "etcd@node4 would join etcd before etcd@node1 has left""#),
+        case("node[1-4]", r#"has "join its service"; lacks "would join""#),
+        case("node[2-3]", r#"has "leave its service"; lacks "join""#),
+    ];
+    assert_passes("etcd", &module, &cases.join("\n"));
+
+    let recreated = module.replace("votes \"true\"", "votes \"true\"; strategy \"recreate\"");
+    let cases = r#"
+        case "second" {
+            versions { etcd "3.4.23"; }
+            before { roles { etcd on="node1"; } }
+            roles { etcd on="node[1-2]"; }
+            plan { has "etcd has no majority from the join of etcd@node2"; }
+        }
+        case "with all" {
+            versions { etcd "3.4.23"; }
+            before { roles { etcd on="node[1-3]"; } }
+            roles { etcd on="node[1-4]" { snapshot-count 5; } }
+            plan { has "etcd@node4 would join etcd while all its instances restart"; }
+        }"#;
+    assert_passes("etcd", &recreated, cases);
+}

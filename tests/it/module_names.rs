@@ -1,0 +1,103 @@
+//! A name in a module can be followed: a `let` is private to its file unless that gives it and another one takes it.
+
+use crate::cli::Did;
+use crate::module_cases::{blocks, esplan, with_module};
+use crate::module_guide::module_of_guide;
+use std::fs;
+
+const CASE: &str = r#"case "it" {
+    roles { clock on="node1"; }
+    answer "/lag" "{\"lag\": 3001}"
+    gate "ready" holds=#false says="lags by 3001"
+    status { has "late"; }
+}"#;
+
+/// Tests the module in two files of the guide, after replacing texts in either of them.
+fn edited_clock(edits: &[(&str, &str)]) -> Did {
+    let fragment = blocks("module-expressions.md", "kdl").into_iter().find(|block| block.starts_with("takes "));
+    let mut files = [module_of_guide("clock"), fragment.expect("a fragment")];
+    for (from, to) in edits {
+        let file = files.iter_mut().find(|file| file.contains(from)).expect(from);
+        *file = file.replacen(from, to, 1);
+    }
+    let folder = with_module("clock", &files[0], CASE);
+    fs::write(folder.path().join("modules/clock/gates.kdl"), &files[1]).expect("written");
+    let did = esplan(folder.path(), &["modules", "test", "clock"]);
+    // Reports are wrapped.
+    Did { stderr: did.stderr.split_whitespace().filter(|word| *word != "│").collect::<Vec<_>>().join(" "), ..did }
+}
+
+#[track_caller]
+fn assert_passes(edits: &[(&str, &str)]) {
+    let did = edited_clock(edits);
+    assert!(did.stdout.ends_with("1 passed, 0 failed\n"), "{did:?}");
+}
+
+#[test]
+fn files_share_the_names_that_they_give_and_take() {
+    assert_passes(&[]);
+}
+
+#[test]
+fn two_files_can_have_private_names_that_are_alike() {
+    assert_passes(&[
+        ("let most-lag \"tick * 3\"", "let limit \"3\"; let most-lag \"tick * limit\""),
+        ("let is-late \"body.lag > most_lag\"", "let limit \"most_lag\"; let is-late \"body.lag > limit\""),
+    ]);
+}
+
+#[test]
+fn the_files_of_a_module_without_takes_and_gives_share_all_names() {
+    let lines = [
+        "takes is-late from=\"clock/gates.kdl\"",
+        "gives most-lag",
+        "takes most-lag from=\"clock.kdl\"",
+        "gives is-late",
+    ];
+    assert_passes(&lines.map(|line| (line, "")));
+}
+
+#[test]
+fn a_parameter_does_not_hide_a_variable_from_another_let() {
+    let lets = "let lag \"body.lag\"; let \"exceeds(body)\" \"lag > body\"; let is-late \"[most_lag] | where(exceeds) and exceeds(0)\"";
+    assert_passes(&[("let is-late \"body.lag > most_lag\"", lets)]);
+}
+
+#[test]
+fn a_name_that_is_not_taken_is_one_mistake_however_many_texts_need_it() {
+    for edit in [("takes most-lag from=\"clock.kdl\"", ""), ("from=\"clock.kdl\"", "from=\"../clock.kdl\"")] {
+        let did = edited_clock(&[edit]);
+        assert!(did.stderr.ends_with(" 1 mistake"), "{did:?}");
+    }
+}
+
+#[test]
+fn a_wrong_name_is_reported_with_its_place_and_the_line_to_write() {
+    for (from, to, place, says) in [
+        ("takes most-lag from=\"clock.kdl\"", "", "gates.kdl:4", "write `takes most-lag` here"),
+        (
+            "takes is-late from=\"clock/gates.kdl\"",
+            "",
+            "clock.kdl:",
+            "write `takes is-late from=\"clock/gates.kdl\"` here",
+        ),
+        ("gives is-late", "", "clock.kdl:4", "write `gives is-late` there"),
+        ("gives is-late", "gives is-late is-early", "gates.kdl:2", "this file has no `let is_early` to give"),
+        ("from=\"clock.kdl\"", "from=\"clok.kdl\"", "gates.kdl:1", "did you mean `clock.kdl`?"),
+        ("body.lag > most_lag", "body.lag > 1", "gates.kdl:1", "this file never uses `most_lag`"),
+        ("gives is-late", "gives is-late; let spare \"1\"", "gates.kdl:2", "the expression `spare` is never used"),
+        ("gives is-late", "gives is-late spare; let spare \"1\"", "gates.kdl:2", "no file takes `spare`"),
+        ("gives is-late", "gives is-late; let most-lag \"1\"", "gates.kdl:2", "`let most_lag` is given twice"),
+        ("body.lag > most_lag", "body.lag > most-lag", "gates.kdl:4", "write `most_lag`"),
+        ("tick * 3", "is_late", "clock.kdl:", "most_lag → is_late → most_lag"),
+        (
+            "let most-lag \"tick * 3\"",
+            "takes most-lag",
+            "clock.kdl:",
+            "`most_lag` is passed on, and no file defines it",
+        ),
+    ] {
+        let did = edited_clock(&[(from, to)]);
+        assert!(did.code == 1 && did.stderr.contains(place) && did.stderr.contains(says), "{from} -> {to}: {did:?}");
+    }
+}

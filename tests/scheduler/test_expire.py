@@ -7,9 +7,8 @@ from pathlib import Path
 from typing import Any, Dict
 from unittest import mock
 
-sys.path.extend(
-    str(Path(__file__).resolve().parents[2] / "modules/shared" / name) for name in ("collector/retention", "common/http")
-)
+sys.path.append(str(Path(__file__).resolve().parents[2] / "modules/shared/collector/retention"))
+sys.path.append(str(Path(__file__).resolve().parents[2] / "modules/shared/common/http"))
 
 import expire
 from http_client import Answer, Refused

@@ -10,7 +10,8 @@ import unittest
 from pathlib import Path
 from urllib.parse import parse_qs, urlsplit
 
-sys.path.extend(str(Path(__file__).resolve().parents[2] / "modules" / one) for one in ("scheduler", "shared/common/http"))
+sys.path.append(str(Path(__file__).resolve().parents[2] / "modules/scheduler"))
+sys.path.append(str(Path(__file__).resolve().parents[2] / "modules/shared/common/http"))
 
 from certificates import certificate_for
 from claims import NoAnswer

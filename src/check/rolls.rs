@@ -15,6 +15,7 @@ pub(super) fn judge(reading: &Reading<'_>, violations: &mut Vec<Violation>) {
         for roll in step.kind.rolls() {
             judge_roll(reading, number, step, roll, violations);
             judge_hand_started(reading, step, roll, violations);
+            judge_join(step, roll, violations);
         }
         judge_pick(reading, &numbers, step, violations);
     }
@@ -59,6 +60,18 @@ fn judge_hand_started(reading: &Reading<'_>, step: &Step, roll: &Roll, violation
             let (step, instance) = (step.id.0.clone(), roll.instance.clone());
             violations.push(Violation::EndsAnother { step, instance, pid: *pid });
         }
+    }
+}
+
+/// A join raises the majority at once. So it has a step of its own, the others are healthy before, and the start follows.
+fn judge_join(step: &Step, roll: &Roll, violations: &mut Vec<Violation>) {
+    let Some(join) = roll.position(|action| matches!(action, Action::Join)) else { return };
+    let others_awaited = roll.position(|action| matches!(action, Action::AwaitOthers { .. }));
+    let is_safe = matches!(step.kind, StepKind::Roll(_))
+        && others_awaited.is_some_and(|awaited| awaited < join)
+        && roll.position(Action::is_start).is_some_and(|start| start > join);
+    if !is_safe {
+        violations.push(Violation::JoinsUnsafely { step: step.id.0.clone(), instance: roll.instance.clone() });
     }
 }
 

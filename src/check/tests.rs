@@ -106,6 +106,24 @@ fn missing_starts_waits_gates_and_safety_rules_are_found() {
 }
 
 #[test]
+fn a_join_that_does_not_wait_for_the_others_or_follows_the_start_is_found() {
+    let others = Action::AwaitOthers { within: Duration::from_secs(1) };
+    let is_found = |before: &[Action], after: &[Action]| {
+        let found = spoilt(|plan| {
+            for step in &mut plan.steps {
+                if let StepKind::Roll(roll) = &mut step.kind {
+                    roll.actions = [before, &roll.actions, after].concat();
+                }
+            }
+        });
+        found.iter().any(|one| matches!(one, Violation::JoinsUnsafely { .. }))
+    };
+    assert!(!is_found(&[others.clone(), Action::Join], &[]));
+    assert!(is_found(&[Action::Join, others.clone()], &[]));
+    assert!(is_found(&[others], &[Action::Join]));
+}
+
+#[test]
 fn a_second_restart_of_one_instance_is_found() {
     let found = spoilt(|plan| {
         let mut again = plan.steps.iter().find(|step| step.id.0.starts_with("roll")).cloned().expect("a roll");

@@ -48,7 +48,7 @@ impl SettingCanary<'_> {
         let suspects = self.trials();
         let is_judged = self.site.or_halt(self.begin_trial(step, value).await).await?;
         if let Err(trouble) = self.site.recorded(ActionKind::Repair, self.setting.write(value)).await {
-            let then = "a write without an answer may have taken effect; the next esapply finds that out";
+            let then = "a write that failed may still have taken effect; the next esapply finds that out";
             let halt = self.site.halt(&StepError { action: None, ..trouble }).await;
             return Err(halt.amended(|report| report.then = format!("{then}; {NOTHING_ELSE}")));
         }

@@ -1,4 +1,4 @@
-//! `answer` and `metadata` in a case.
+//! `answer` and `metadata` in a case or a platform.
 
 use super::scope::{CaseScope, literals, target, values_of};
 use crate::config::read::report::duplicate;
@@ -21,11 +21,25 @@ node! {
     }
 }
 
-/// All answers of a case.
+/// The answers in a block.
 pub(super) fn answers() -> Part<Vec<CaseAnswer>, CaseScope> {
     let metadata = child("metadata", CaseAnswer::parts(metadata().map(Box::new).map(AnswerContent::Metadata)))
         .about("The state of a cluster of brokers: the answer to all probes of their protocol.");
     all(vec![answer().many(), metadata.many()]).flatten()
+}
+
+/// The answers of a platform, then `own`: of answers that fit equally well, the last one is given.
+pub(super) fn over_answers(inherited: &[CaseAnswer], mut own: Vec<CaseAnswer>) -> Vec<CaseAnswer> {
+    let of_all_brokers = inherited.iter().rev().find_map(|answer| match &answer.content {
+        AnswerContent::Metadata(metadata) if answer.on.is_none() => Some(metadata),
+        _ => None,
+    });
+    for answer in &mut own {
+        if let (AnswerContent::Metadata(metadata), Some(inherited)) = (&mut answer.content, of_all_brokers) {
+            metadata.fill_from(inherited);
+        }
+    }
+    [inherited, &own].concat()
 }
 
 /// An answer of one protocol.
@@ -123,6 +137,31 @@ pub struct GivenMetadata {
     pub accounts: Vec<GivenAccount>,
     /// The consumer groups.
     pub groups: Vec<GivenGroup>,
+}
+
+impl GivenMetadata {
+    /// Takes each kind of node that its block lacks from another one.
+    fn fill_from(&mut self, other: &Self) {
+        fn fill<T: Clone>(own: &mut T, other: &T)
+        where
+            for<'a> &'a T: IntoIterator,
+        {
+            if (&*own).into_iter().next().is_none() {
+                own.clone_from(other);
+            }
+        }
+        fill::<Vec<_>>(&mut self.partitions, &other.partitions);
+        fill::<Option<_>>(&mut self.quorum, &other.quorum);
+        fill::<Map<_, _>>(&mut self.apis, &other.apis);
+        fill::<Map<_, _>>(&mut self.configs, &other.configs);
+        fill::<Map<_, _>>(&mut self.dynamic, &other.dynamic);
+        fill::<Map<_, _>>(&mut self.dynamic_default, &other.dynamic_default);
+        fill::<Vec<_>>(&mut self.topics, &other.topics);
+        fill::<Vec<_>>(&mut self.differences, &other.differences);
+        fill::<Vec<_>>(&mut self.folders, &other.folders);
+        fill::<Vec<_>>(&mut self.accounts, &other.accounts);
+        fill::<Vec<_>>(&mut self.groups, &other.groups);
+    }
 }
 
 node! {

@@ -1,31 +1,13 @@
-//! `case` and `platform`.
+//! `case`.
 
-use super::answers::{CaseAnswer, answers};
+use super::answers::{CaseAnswer, answers, over_answers};
 use super::expectations::{Expectation, expectations};
+use super::platform::{CaseBase, PLATFORM, declaration, no_platform, own_sections, sections};
 use super::scope::{CaseScope, CaseSections, target, values_of};
-use crate::config::read::report::suggest;
-use crate::config::read::{
-    Called, Child, Node, Part, Spec, Times, arg, child, later, map, name, node, of, parts, prop, text,
-};
+use crate::config::read::{Child, Node, Part, Times, arg, child, later, map, name, node, of, parts, prop, text};
 use crate::diag::{Code, Diag, Spanned};
 use crate::primitives::Name;
 use std::collections::BTreeMap;
-
-/// The nodes of `cluster.kdl` that a case can have, with the text of those that it need not have. The addresses are
-/// reserved for documentation (RFC 5737).
-const SECTIONS: [(&str, &str); 9] = [
-    ("cluster", "cluster \"test\""),
-    ("hosts", "hosts { \"node[1-9]\" address=\"192.0.2.[1-9]\"; }"),
-    ("versions", ""),
-    ("rollout", ""),
-    ("secrets", ""),
-    ("secret", ""),
-    ("ca", ""),
-    ("roles", ""),
-    ("accept", ""),
-];
-
-const PLATFORM: &str = "platform";
 
 node! {
     /// A small platform, what its services answer, and what the module must make of that.
@@ -54,7 +36,7 @@ node! {
         /// What had a fault before the run. The gates accept it.
         known_faults: Vec<KnownFault> = child("known-fault", KnownFault::parts()).many(),
         /// What the instances answer.
-        answers: Vec<CaseAnswer> = answers(),
+        answers: Vec<CaseAnswer> = all_answers(),
         /// The declaration is refused. Without the node it must be accepted.
         refused: Vec<Spanned<String>> =
             values_of("refused", arg("TEXT", text().spanned()).about("A part of a message, or of its help.")),
@@ -82,19 +64,9 @@ pub(super) fn case() -> Child<ModuleCase, CaseScope> {
             node.cx.report(diag.label("refused here").help("move the other expectations into a case of their own"));
         }
     });
-    let about = "A declaration, answers, and what is expected. Its own sections replace those of its platform.";
+    let about =
+        "A declaration, answers, and what is expected. Its own sections and answers win over those of its platform.";
     child("case", content).times(Times::Many).about(about)
-}
-
-/// The nodes `platform`.
-pub(super) fn platforms() -> Part<Vec<(Spanned<String>, CaseSections)>, CaseScope> {
-    let content = parts! {
-        /// Its name.
-        name = arg("NAME", text().spanned()).called("a name").needed(),
-        sections = sections(),
-        => (name, sections)
-    };
-    child(PLATFORM, content).many().about("A declaration that the cases in all files of the module can name.")
 }
 
 fn before() -> Part<Option<String>, CaseScope> {
@@ -106,11 +78,8 @@ fn before() -> Part<Option<String>, CaseScope> {
 /// The sections of the platform that a node names, and its own.
 fn declared(without_platform: &'static str) -> Part<(Option<CaseSections>, CaseSections), CaseScope> {
     let platform = text().and_then(|name, cx, scope: &CaseScope| {
-        scope.platforms.get(&name.value).map(|sections| sections.value.clone()).or_else(|| {
-            let known: Vec<&str> = scope.platforms.keys().map(String::as_str).collect();
-            let diag = Diag::at(Code::Unresolved, name.span, format!("there is no platform `{name}`"));
-            cx.fail(suggest(diag, &name, &known, "no file of this module's cases declares it"))
-        })
+        let sections = scope.platforms.get(&name.value).map(|platform| platform.sections.clone());
+        sections.or_else(|| cx.fail(no_platform(&name, scope.platforms.keys())))
     });
     parts! {
         /// The platform that it begins with.
@@ -120,34 +89,21 @@ fn declared(without_platform: &'static str) -> Part<(Option<CaseSections>, CaseS
     }
 }
 
-/// The sections in a block, as texts. They are checked when the case runs.
-fn sections() -> Part<CaseSections, CaseScope> {
-    let section = |(name, default): (&'static str, &str)| {
-        let about = match name {
-            _ if default.is_empty() => "As in `cluster.kdl`.",
-            "cluster" => "As in `cluster.kdl`. Without it the cluster is named `test`.",
-            _ => "As in `cluster.kdl`. Without it there are `node[1-9]` at `192.0.2.[1-9]`.",
-        };
-        Spec { name: Called::Word(name), about, times: Times::Many, ..Spec::default() }
-    };
-    Part::new(Spec { block: SECTIONS.map(section).into(), ..Spec::default() }, |node, _| Some(own_sections(node)))
+/// The platform of a case, whose mistakes are already reported.
+fn platform_of<'a>(case: &Node<'_>, scope: &'a CaseScope) -> Option<&'a CaseBase> {
+    scope.platforms.get(case.prop(PLATFORM)?.raw.value.as_string()?)
 }
 
-fn own_sections(node: &Node<'_>) -> CaseSections {
-    let children = node.children();
-    let texts = |name| children.iter().filter(|child| child.name() == name).map(Node::text).collect::<Vec<_>>();
-    SECTIONS.into_iter().map(|(name, _)| (name, texts(name).join("\n"))).filter(|(_, text)| !text.is_empty()).collect()
-}
-
-/// All sections of a case, whose mistakes are already reported.
+/// All sections of a case.
 fn sections_of(case: &Node<'_>, scope: &CaseScope) -> CaseSections {
-    let platform = case.prop(PLATFORM).and_then(|entry| scope.platforms.get(entry.raw.value.as_string()?));
-    platform.iter().flat_map(|sections| sections.value.clone()).chain(own_sections(case)).collect()
+    let inherited = platform_of(case, scope).into_iter().flat_map(|platform| platform.sections.clone());
+    inherited.chain(own_sections(case)).collect()
 }
 
-/// The text of a `cluster.kdl` in which the `own` sections replace those of `base`.
-fn declaration(mut base: CaseSections, own: CaseSections) -> String {
-    base.extend(own);
-    let section = |(name, default): (&str, &'static str)| base.get(name).map_or(default, String::as_str);
-    SECTIONS.map(section).into_iter().filter(|text| !text.is_empty()).flat_map(|text| [text, "\n"]).collect()
+/// The answers of a case and of its platform.
+fn all_answers() -> Part<Vec<CaseAnswer>, CaseScope> {
+    answers().and_then(|own, case, scope| {
+        let inherited = platform_of(case, scope).map(|platform| platform.answers.as_slice());
+        Some(over_answers(inherited.unwrap_or_default(), own))
+    })
 }

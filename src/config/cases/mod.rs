@@ -3,6 +3,7 @@
 mod answers;
 mod case;
 mod expectations;
+mod platform;
 pub(super) mod reading;
 mod scope;
 

@@ -1,7 +1,8 @@
 //! Reads the test cases of a module: `modules/NAME/tests/*.kdl`, and the same below each fragment that it includes.
 
 use super::answers::answer_files;
-use super::case::{ModuleCase, case, platforms};
+use super::case::{ModuleCase, case};
+use super::platform::{self, platform};
 use super::scope::CaseScope;
 use crate::config::Files;
 use crate::config::module::library::ModuleFile;
@@ -9,6 +10,7 @@ use crate::config::read::report::duplicate;
 use crate::config::read::{Cx, MOST_BYTES, Node, Spec, utf8};
 use crate::diag::{Code, Diag, Diagnostics, SourceId, Sources, Span, Spanned};
 use crate::primitives::ModuleName;
+use indexmap::IndexMap;
 use kdl::KdlDocument;
 
 /// The folder with the cases, below that of a module or fragment.
@@ -39,32 +41,43 @@ pub fn load_cases(
             documents.extend(parsed.map(|(source, document)| (folder, source, document)));
         }
     }
-    let (platforms, case) = (platforms(), case());
-    let table = Spec { block: [&platforms.table.block[..], &[case.spec().clone()]].concat(), ..Spec::default() };
-    let mut scope = CaseScope::default();
-    let mut case_nodes = Vec::new();
+    let (platform, case) = (platform(), case());
+    let table = Spec { block: vec![platform.spec().clone(), case.spec().clone()], ..Spec::default() };
+    let (mut platform_nodes, mut case_nodes) = (Vec::new(), Vec::new());
     for (folder, source, document) in &documents {
         let top = Node::of_file(&cx, *source, document);
         top.check_children(&table, "in a file of cases");
-        for (name, sections) in platforms.read(&top, &scope).unwrap_or_default() {
-            if let Some(first) = scope.platforms.insert(name.value.clone(), Spanned::new(sections, name.span)) {
-                let what = format!("the platform `{name}`");
-                cx.report(duplicate(&what, name.span, first.span, "give one of them another name"));
-            }
-        }
+        platform_nodes.extend(platform.nodes(&top).into_iter().map(|node| (*folder, node)));
         case_nodes.extend(case.nodes(&top).into_iter().map(|node| (*folder, node)));
     }
+    let mut scope = CaseScope::default();
+    let mut platforms = IndexMap::new();
+    for (folder, node) in platform_nodes {
+        scope.files = texts_of_answers(files, folder, &node, &cx);
+        let Some(written) = platform.read(&node, &scope) else { continue };
+        let name = written.name.clone();
+        if let Some(first) = platforms.insert(name.value.clone(), written) {
+            let what = format!("the platform `{name}`");
+            cx.report(duplicate(&what, name.span, first.name.span, "give one of them another name"));
+        }
+    }
+    scope.platforms = platform::completed(&platforms, &cx);
     let mut cases = Vec::new();
     for (folder, node) in case_nodes {
-        let with_text = |name: Spanned<String>| {
-            let text = read_text(files, &format!("{folder}/{name}"), Some(name.span), &cx)?;
-            Some((name.value, text))
-        };
-        scope.files = answer_files(&node).into_iter().filter_map(with_text).collect();
+        scope.files = texts_of_answers(files, folder, &node, &cx);
         scope.folder.clone_from(folder);
         cases.extend(case.read(&node, &scope));
     }
     (cases, cx.into_diagnostics())
+}
+
+/// The files that the answers of a case or platform name, with their texts.
+fn texts_of_answers(files: &dyn Files, folder: &str, node: &Node<'_>, cx: &Cx) -> IndexMap<String, String> {
+    let with_text = |name: Spanned<String>| {
+        let text = read_text(files, &format!("{folder}/{name}"), Some(name.span), cx)?;
+        Some((name.value, text))
+    };
+    answer_files(node).into_iter().filter_map(with_text).collect()
 }
 
 fn parse(

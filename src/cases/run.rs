@@ -102,7 +102,9 @@ impl<'a> CaseRun<'a> {
             inventory = Some(observed);
         }
         let all_instances = || platform.declared.keys().chain(platform.removed.keys());
-        let targets = self.case.down.iter().chain(self.case.answers.iter().flat_map(|answer| &answer.on));
+        // A platform may answer for an instance that the case does not declare.
+        let own_answers = self.case.answers.iter().filter(|answer| answer.distance == 0);
+        let targets = self.case.down.iter().chain(own_answers.flat_map(|answer| &answer.on));
         if let Some(unknown) = targets.into_iter().find(|name| !all_instances().any(|id| is_named(id, name))) {
             return Err(Spanned::new(format!("`{}` names no instance of the case", unknown.value), unknown.span));
         }

@@ -63,12 +63,11 @@ fn judge_hand_started(reading: &Reading<'_>, step: &Step, roll: &Roll, violation
     }
 }
 
-/// A join raises the majority at once. So it has a step of its own, the others are healthy before, and the start follows.
+/// A join raises the majority at once. So the others are ready before, and the start follows.
 fn judge_join(step: &Step, roll: &Roll, violations: &mut Vec<Violation>) {
     let Some(join) = roll.position(|action| matches!(action, Action::Join)) else { return };
     let others_awaited = roll.position(|action| matches!(action, Action::AwaitOthers { .. }));
-    let is_safe = matches!(step.kind, StepKind::Roll(_))
-        && others_awaited.is_some_and(|awaited| awaited < join)
+    let is_safe = others_awaited.is_some_and(|awaited| awaited < join)
         && roll.position(Action::is_start).is_some_and(|start| start > join);
     if !is_safe {
         violations.push(Violation::JoinsUnsafely { step: step.id.0.clone(), instance: roll.instance.clone() });

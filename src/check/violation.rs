@@ -30,9 +30,7 @@ pub enum Violation {
     NotGated { step: String, instance: InstanceId },
     #[error("`{step}` stops {instance} without checking whether that is safe")]
     NotAskedSafe { step: String, instance: InstanceId },
-    #[error(
-        "`{step}` raises a majority for {instance}, and does not do so alone, among healthy members, before its start"
-    )]
+    #[error("`{step}` adds the voter {instance} without waiting for the others, or not before its start")]
     JoinsUnsafely { step: String, instance: InstanceId },
     #[error("`{step}` ends process {pid} for {instance}, which is not the process that was recognised")]
     EndsAnother { step: String, instance: InstanceId, pid: u32 },

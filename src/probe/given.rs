@@ -7,6 +7,7 @@ use super::request::ProbeRequest;
 use crate::desired::Instance;
 use crate::inventory::Verdict;
 use crate::model::{AnswerContent, CaseAnswer, InstanceId, Parse, Probe};
+use std::cmp::Reverse;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 /// Answers probes as a case describes it, and records what was asked.
@@ -84,7 +85,9 @@ impl GivenAnswers {
         };
         let own =
             self.answers.iter().filter(|answer| answer.on.as_ref().is_none_or(|name| is_named(&instance.id, name)));
-        let fitting = own.filter_map(|answer| Some(((fit(answer)?, answer.on.is_some()), &answer.content)));
+        let fitting = own.filter_map(|answer| {
+            Some(((Reverse(answer.distance), fit(answer)?, answer.on.is_some()), &answer.content))
+        });
         match (fitting.max_by_key(|(rank, _)| *rank).map(|(_, content)| content), request) {
             (Some(AnswerContent::Metadata(metadata)), ProbeRequest::Kafka { port, extras }) => {
                 Ok(Answer::of_body(&kafka::given_body(metadata, *port, extras)))

@@ -58,6 +58,23 @@ fn no_command_starts_two_new_members_at_once() {
 }
 
 #[test]
+fn a_move_of_all_members_starts_no_empty_service() {
+    paused(async {
+        let (cluster, before) = converged(&ensemble(3), Behaviour::default(), 6).await;
+        drive::settle(&cluster).await;
+        let mut elsewhere = ensemble(3);
+        elsewhere.services[0].roles[0].hosts = (4..=6).collect();
+        let mut platform = redeclare(&cluster, &elsewhere, &before);
+        let inventory = look(&cluster, &mut platform).await;
+        let start = PlanOptions { request: Some(Request::Start), ..PlanOptions::default() };
+        for options in [PlanOptions::default(), start] {
+            let (plan, _) = plan(&PlanInput { platform: &platform, inventory: &inventory, options: &options });
+            assert!(plan.standing_refusals().any(|refusal| refusal.message.contains("stays")), "{:?}", plan.refusals);
+        }
+    });
+}
+
+#[test]
 fn a_move_of_the_stopped_member_is_no_second_majority() {
     paused(async {
         let spec = ensemble(3);

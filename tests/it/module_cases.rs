@@ -110,16 +110,16 @@ fn a_case_that_could_not_fail_or_is_misspelt_is_a_mistake() {
 fn a_case_has_the_sections_and_answers_of_its_platforms_unless_it_has_its_own() {
     let cases = r##"
         case "inherited" platform="down" { gate "ready" on="node2" holds=#false says="not up"; }
-        case "own" platform="down" { answer "GET /" #"{"up": true}"#; gate "ready" holds=#true; }
+        case "own" platform="down" { answer "/" #"{"up": true}"#; gate "ready" holds=#true; }
         platform "down" platform="up" { answer "GET /" #"{"up": false}"#; }
         platform "up" { roles { files on="node[1-2]"; }; answer "GET /" #"{"up": true}"#; }
     "##;
     let test = |cases: &str| esplan(with_module("files", MODULE, cases).path(), &["modules", "test", "files"]);
     let did = test(cases);
     assert!(did.code == 0 && did.stdout.contains("2 passed"), "{}{}", did.stdout, did.stderr);
-    for (base, says) in [("down", "the platform `up` begins with itself"), ("upp", "there is no platform `upp`")] {
+    for (base, says) in [("down", "each other: down → up → down"), ("upp", "there is no platform `upp`")] {
         let did = test(&cases.replace(r#"platform "up""#, &format!(r#"platform "up" platform="{base}""#)));
-        assert!(did.code == 1 && did.stderr.contains(says), "{}{}", did.stdout, did.stderr);
+        assert!(did.code == 1 && did.stderr.matches(says).count() == 1, "{}{}", did.stdout, did.stderr);
     }
 }
 

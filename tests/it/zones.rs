@@ -132,7 +132,7 @@ async fn status(platform: Platform, shards: &[&[u8]], down: &[&str]) -> Status {
     let content = AnswerContent::Text { to: "/_cat/shards".to_owned(), status: None, headers: <_>::default(), text };
     let down = down.iter().map(ToString::to_string).collect();
     let platform = Arc::new(platform);
-    let answers = GivenAnswers::new(vec![CaseAnswer { content, on: None }], down);
+    let answers = GivenAnswers::new(vec![CaseAnswer { content, on: None, distance: 0 }], down);
     let prober = Prober::with_answers(Arc::clone(&platform), Arc::new(answers));
     let mut losses = zone_losses(&platform, &inventory);
     judge_zone_losses(&platform, &mut losses, &prober).await;

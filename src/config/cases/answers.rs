@@ -3,7 +3,9 @@
 use super::scope::{CaseScope, literals, target, values_of};
 use crate::config::read::report::duplicate;
 use crate::config::read::values::FromKdl;
-use crate::config::read::{Child, EntrySlot, Kind, Node, Part, all, arg, child, flag, node, of, parts, prop, text};
+use crate::config::read::{
+    Child, EntrySlot, Kind, Node, Part, all, arg, child, flag, later, node, of, parts, prop, text,
+};
 use crate::diag::{Code, Diag, Spanned};
 use serde_json::{Map, Value as Json};
 
@@ -18,6 +20,8 @@ node! {
         content: AnswerContent = content,
         /// The instances that give it.
         on: Option<Spanned<String>> = prop("on", target()).optional("all others"),
+        /// 0 in the case, 1 in its platform, and so on. Of the answers that fit, only the nearest count.
+        distance: usize = later(),
     }
 }
 
@@ -28,18 +32,22 @@ pub(super) fn answers() -> Part<Vec<CaseAnswer>, CaseScope> {
     all(vec![answer().many(), metadata.many()]).flatten()
 }
 
-/// The answers of a platform, then `own`: of answers that fit equally well, the last one is given.
+/// The answers of a platform, and those of a node that begins with it.
 pub(super) fn over_answers(inherited: &[CaseAnswer], mut own: Vec<CaseAnswer>) -> Vec<CaseAnswer> {
-    let of_all_brokers = inherited.iter().rev().find_map(|answer| match &answer.content {
-        AnswerContent::Metadata(metadata) if answer.on.is_none() => Some(metadata),
-        _ => None,
-    });
-    for answer in &mut own {
-        if let (AnswerContent::Metadata(metadata), Some(inherited)) = (&mut answer.content, of_all_brokers) {
-            metadata.fill_from(inherited);
+    let metadata_of = |target: Option<&str>| {
+        inherited.iter().rev().find_map(|answer| match &answer.content {
+            AnswerContent::Metadata(metadata) if answer.on.as_ref().map(|on| on.as_str()) == target => Some(metadata),
+            _ => None,
+        })
+    };
+    for CaseAnswer { content, on, .. } in &mut own {
+        let base = metadata_of(on.as_ref().map(|on| on.as_str())).or_else(|| metadata_of(None));
+        if let (AnswerContent::Metadata(metadata), Some(base)) = (content, base) {
+            metadata.fill_from(base);
         }
     }
-    [inherited, &own].concat()
+    let further_away = inherited.iter().map(|answer| CaseAnswer { distance: answer.distance + 1, ..answer.clone() });
+    further_away.chain(own).collect()
 }
 
 /// An answer of one protocol.
@@ -140,7 +148,7 @@ pub struct GivenMetadata {
 }
 
 impl GivenMetadata {
-    /// Takes each kind of node that its block lacks from another one.
+    /// Takes the brokers if it names none, and each kind of node that its block lacks, from another one.
     fn fill_from(&mut self, other: &Self) {
         fn fill<T: Clone>(own: &mut T, other: &T)
         where
@@ -150,6 +158,11 @@ impl GivenMetadata {
                 own.clone_from(other);
             }
         }
+        if self.brokers.is_empty() && self.controller == NO_ID {
+            self.controller = other.controller;
+        }
+        fill::<Vec<_>>(&mut self.brokers, &other.brokers);
+        fill::<Vec<_>>(&mut self.lasting, &other.lasting);
         fill::<Vec<_>>(&mut self.partitions, &other.partitions);
         fill::<Option<_>>(&mut self.quorum, &other.quorum);
         fill::<Map<_, _>>(&mut self.apis, &other.apis);

@@ -73,9 +73,12 @@ fn with_bases<'a>(first: &'a WrittenPlatform, platforms: &'a WrittenPlatforms, c
         cx.report(no_platform(named, platforms.keys()));
     }
     while let Some(base) = chain.last().and_then(|last| platforms.get(&last.begins_with.as_ref()?.value)) {
-        if base.name.value == first.name.value {
-            let diag = Diag::at(Code::Cycle, named.span, format!("the platform `{}` begins with itself", first.name));
-            cx.report(diag.label("leads back to it").help("name another platform here, or none"));
+        // Of the platforms in a circle, the first by name reports it.
+        if base.name.value == first.name.value && chain.iter().all(|other| other.name.value >= first.name.value) {
+            let circle: Vec<&str> = chain.iter().chain([&first]).map(|platform| platform.name.as_str()).collect();
+            let message = format!("platforms begin with each other: {}", circle.join(" → "));
+            let diag = Diag::at(Code::Cycle, named.span, message).label("leads back to this platform");
+            cx.report(diag.help("name another platform here, or none"));
         }
         if chain.iter().any(|seen| seen.name.value == base.name.value) {
             break;

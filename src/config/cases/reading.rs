@@ -99,7 +99,7 @@ fn read_text(files: &dyn Files, path: &str, named_at: Option<Span>, cx: &Cx) -> 
         Err(why) => {
             let message = format!("`{path}` can't be read: {why}");
             cx.report(match named_at {
-                Some(span) => Diag::at(Code::Unreadable, span, message).help("the path is relative to the case's file"),
+                Some(span) => Diag::at(Code::Unreadable, span, message).help("the path is relative to this file"),
                 None => Diag::nowhere(Code::Unreadable, message),
             });
             None

@@ -41,6 +41,11 @@ impl<'a> RemovedInstance<'a> {
         self.state == InstanceState::Up
     }
 
+    /// Whether it votes, and runs or has the data to run.
+    pub(in crate::plan) fn is_voting_member(&self) -> bool {
+        self.instance.votes && (self.runs() || self.observed.has_data)
+    }
+
     /// Whether its module can take its vote away in this state.
     pub(in crate::plan) fn can_leave(&self) -> bool {
         self.instance.can_resign() && (self.is_up() || self.instance.leaves().all(|leave| !leave.only_if_up))

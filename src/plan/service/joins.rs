@@ -6,8 +6,9 @@ use super::membership::{is_brought_up, is_member, refuse_several};
 use super::roll::{self, READY_WITHIN};
 use crate::desired::DesiredService;
 use crate::model::InstanceId;
+use crate::plan::known::Known;
 use crate::plan::known::facts::Facts;
-use crate::plan::known::{Known, removed};
+use crate::plan::known::removed::{self, RemovedInstance};
 use crate::plan::rules::Safety;
 use crate::plan::sequence::StepDraft;
 use crate::plan::{Action, Refusal, StepKind, Wave};
@@ -17,7 +18,7 @@ pub(super) fn must_join(known: &Known<'_>, facts: &Facts<'_>) -> bool {
     let is_in_service = |other: &&Facts<'_>| other.declared.service == facts.declared.service;
     let has_removed_voter = || {
         let removed = removed::of_service(&known.input, &facts.declared.service);
-        removed.iter().any(|removed| removed.instance.votes && (removed.runs() || removed.observed.has_data))
+        removed.iter().any(RemovedInstance::is_voting_member)
     };
     !facts.declared.joins().is_empty()
         && facts.is_down()
@@ -67,16 +68,17 @@ pub(in crate::plan) fn judge(known: &Known<'_>, safety: &mut Safety) {
 
 fn judge_service(known: &Known<'_>, service: &DesiredService, safety: &mut Safety) {
     let voters = known.of_service(service).filter(|facts| facts.declared.votes);
-    let (mut joining, members): (Vec<_>, Vec<_>) = voters.partition(|facts| must_join(known, facts));
-    joining.retain(|facts| is_brought_up(known, facts));
+    // A voter without data that stays down may be a member that has lost its disk.
+    let (joining, members): (Vec<_>, Vec<_>) =
+        voters.partition(|facts| must_join(known, facts) && is_brought_up(known, facts));
     let ids: Vec<&InstanceId> = joining.iter().map(|facts| facts.id()).collect();
     let Some(first) = ids.first() else { return };
     refuse_several(service, &ids, "join", safety);
     let name = &service.name;
     if let Some(down) = members.iter().find(|facts| !facts.is_up()) {
         let message = format!("{first} would join {name} while {} is not up, and raise the majority", down.id());
-        let help = "unless an interrupted run has added it already, declare the previous members, bring them up with \
-                    `esapply` or `esapply start`, and make this change again";
+        let help = "declare the previous members, bring them up with `esapply` or `esapply start`, and make this change \
+                    again; if an interrupted run has added it already: --waive membership=REASON";
         safety.refuse(Refusal::MEMBERSHIP, message, help);
     }
     if let Some(removed) = removed::of_service(&known.input, name).iter().find(|removed| removed.instance.votes) {

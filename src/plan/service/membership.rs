@@ -1,5 +1,5 @@
-//! Voters join or leave a service whose members are listed in files. During the change some members have the old list
-//! and some the new one, and the two groups must never each count as a majority.
+//! Voters join or leave a service. During the change some members have the old list and some the new one, and the two
+//! groups must never each count as a majority.
 
 use super::Service;
 use super::removal::judge_quorum;
@@ -7,7 +7,7 @@ use super::roll::{RollOptions, prepare_stop, start_process, stop_process};
 use crate::desired::DesiredService;
 use crate::model::InstanceId;
 use crate::plan::known::Known;
-use crate::plan::known::facts::Facts;
+use crate::plan::known::facts::{Facts, InstanceState};
 use crate::plan::known::removed::{self, RemovedInstance};
 use crate::plan::rules::Safety;
 use crate::plan::sequence::StepDraft;
@@ -16,8 +16,9 @@ use crate::plan::{Action, Reason, Refusal, Roll, StepKind, Wave};
 /// Refuses changes of members that could split a service. This also holds for commands and `--canary-only`: they remove
 /// nothing, but start instances with the new list.
 pub(in crate::plan) fn judge(known: &Known<'_>, safety: &mut Safety) {
-    for service in known.input.platform.services.values().filter(|service| service.module.by_file) {
-        if known.of_service(service).all(|facts| facts.running().is_none()) {
+    for service in known.input.platform.services.values() {
+        refuse_second_service(known, service, safety);
+        if !service.module.by_file || known.of_service(service).all(|facts| facts.running().is_none()) {
             continue;
         }
         let voters: Vec<&Facts<'_>> = known.of_service(service).filter(|facts| facts.declared.votes).collect();
@@ -28,6 +29,29 @@ pub(in crate::plan) fn judge(known: &Known<'_>, safety: &mut Safety) {
             refuse_second_majority(known, service, &voters, safety);
         }
     }
+}
+
+/// Refuses a first start while a removed voter has the service's data: the new voters would form an empty service. Where
+/// voters are told of each other they get no first start, and `joins.rs` judges the change.
+fn refuse_second_service(known: &Known<'_>, service: &DesiredService, safety: &mut Safety) {
+    let gets_first_start = service.module.members.joins.is_empty()
+        && known.of_service(service).all(has_never_run)
+        && known.of_service(service).any(|facts| facts.declared.votes && is_brought_up(known, facts));
+    if !gets_first_start {
+        return;
+    }
+    let name = &service.name;
+    if let Some(old) = removed::of_service(&known.input, name).iter().find(|removed| removed.is_voting_member()) {
+        let message =
+            format!("no instance of {name} stays, so the new ones would start without the data of {}", old.id());
+        let help = "declare the old instances beside the new ones and apply; then take the old ones out";
+        safety.refuse(Refusal::MEMBERSHIP, message, help);
+    }
+}
+
+/// Whether the host of an instance was observed, and has neither a process nor data of it.
+pub(super) fn has_never_run(facts: &Facts<'_>) -> bool {
+    facts.state != InstanceState::Unseen && facts.running().is_none() && !is_member(facts)
 }
 
 /// An instance that never ran does not count as a member yet.

@@ -3,11 +3,12 @@
 //! They may need each other: voters a majority, and one tier the data of another. So all of them get their start or their
 //! correction before any of them is judged.
 
+use super::membership::has_never_run;
 use super::roll::{self, RollOptions};
 use super::waves::Waves;
 use super::{Service, joins};
 use crate::inventory::{Doubt, Truth, Verdict};
-use crate::plan::known::facts::{ChangeLevel, Facts, InstanceState};
+use crate::plan::known::facts::{ChangeLevel, Facts};
 use crate::plan::sequence::StepDraft;
 use crate::plan::{Members, Note, Reason, Roll, StepKind, Wave};
 
@@ -67,11 +68,7 @@ impl Start<'_> {
 impl<'p, 'a> Service<'p, 'a> {
     /// Whether the service has never run: all its hosts were observed, and none has a process or data of it.
     pub(in crate::plan) fn is_new(&self) -> bool {
-        self.instances().all(|facts| {
-            facts.state != InstanceState::Unseen
-                && facts.running().is_none()
-                && !facts.observed.is_some_and(|observed| observed.has_data)
-        })
+        self.instances().all(has_never_run)
     }
 
     /// Starts a service that runs nowhere.
@@ -101,7 +98,7 @@ impl<'p, 'a> Service<'p, 'a> {
             with(|facts| facts.runs_unready() && facts.level >= ChangeLevel::Place)
                 .partition(|facts| self.may_serve(facts));
         self.notes.extend(waiting.iter().copied().map(waited_for));
-        // Without a member that is up nothing can join. That is refused, unless the others wait for a voter that has joined.
+        // Without a member that is up nothing can join. The refusal is waived where the others wait for a voter that has joined.
         let can_join = |facts: &&Facts<'_>| !self.up.is_empty() && joins::must_join(self.known, facts);
         let (joining, stopped): (Vec<_>, Vec<_>) = with(|facts| facts.level == ChangeLevel::Start).partition(can_join);
         let broken = Broken { stopped, stuck, waiting };

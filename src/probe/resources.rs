@@ -4,7 +4,7 @@ use super::scope::ProbeScope;
 use super::source::ProbeSource;
 use crate::expr::{Context, ExprError};
 use crate::inventory::printable;
-use crate::model::{EntryState, Expr, Probe, Resource, ResourceEntries, ServiceSetting, of_service};
+use crate::model::{EntryState, Expr, Probe, Resource, ResourceEntries, ServiceSetting};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeSet;
 
@@ -47,7 +47,7 @@ pub(super) async fn write(
     let (updated, others): (Vec<_>, Vec<_>) = own.into_iter().partition(|one| resource.update.is_some() && exists(one));
     send(&setting.write, &others, resource, scope).await?;
     if let Some(update) = &resource.update {
-        send(&of_service(update), &updated, resource, scope).await?;
+        send(&update.of_service(), &updated, resource, scope).await?;
     }
     none_of(&foreign, "not made by es_cluster")?;
     // The answers of a module's case don't change.

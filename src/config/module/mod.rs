@@ -121,7 +121,6 @@ pub use refusals::{DeclarationRules, ObjectionRule, RefusedDeclaration};
 pub use release::{FixConcern, ModuleFix, ReleaseNotes, SecureStarter, Starter, StarterPlugin};
 pub use requires::{CompatRule, Requirement, RequirementRow};
 pub use resource::{EntryState, Ownership, Resource, ResourceEntries};
-pub(crate) use resource_settings::of_service;
 pub use rolling::{Hook, Per, Rolling, Strategy};
 pub use rules::SafetyRule;
 pub use settings::{Repair, ServiceSetting, SettingWaiver, Settled};

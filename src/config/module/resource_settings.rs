@@ -34,10 +34,13 @@ pub(super) fn add_settings_of_resources(module: &mut Module) {
     module.settled = writes.into_iter().chain(deletions.into_iter().rev()).chain(own).collect();
 }
 
-/// A resource is of the whole service, so any member can answer for it.
-pub(crate) fn of_service(probe: &Probe) -> Probe {
-    let on = if probe.on == ProbeOn::SelfInstance { ProbeOn::Any } else { probe.on };
-    Probe { on, ..probe.clone() }
+impl Probe {
+    /// As a request of a resource. That is of the whole service, so any member can answer for it.
+    #[must_use]
+    pub fn of_service(&self) -> Self {
+        let on = if self.on == ProbeOn::SelfInstance { ProbeOn::Any } else { self.on };
+        Self { on, ..self.clone() }
+    }
 }
 
 impl Resource {
@@ -46,8 +49,8 @@ impl Resource {
             when: self.when.clone(),
             differences: true,
             undo: self.undo.clone(),
-            read: ValueProbe { probe: of_service(&self.read.probe), value: self.read.value.clone() },
-            write: of_service(write),
+            read: ValueProbe { probe: self.read.probe.of_service(), value: self.read.value.clone() },
+            write: write.of_service(),
             entries: Some(entries),
             span: self.span,
         }

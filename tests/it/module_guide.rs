@@ -76,7 +76,7 @@ fn the_cases_of_each_topic_pass_with_the_module_above_them() {
 #[test]
 fn the_page_about_cases_shows_a_real_failure() {
     let (module, cases) = (module_of_guide("log"), &blocks("module-tests.md", "kdl")[0]);
-    let with_shared_answers = test(&module, &blocks("module-tests.md", "kdl")[..2].concat(), &[]);
+    let with_shared_answers = test(&module, &blocks("module-tests.md", "kdl")[..2].join("\n"), &[]);
     assert!(
         with_shared_answers.code == 0 && with_shared_answers.stdout.contains("2 passed"),
         "{with_shared_answers:?}"

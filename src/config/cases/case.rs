@@ -1,8 +1,8 @@
 //! `case`.
 
-use super::answers::{CaseAnswer, answers, over_answers};
+use super::answers::{CaseAnswer, answers};
 use super::expectations::{Expectation, expectations};
-use super::platform::{CaseBase, PLATFORM, declaration, no_platform, own_sections, sections};
+use super::platform::{PLATFORM, declaration, no_platform, own_sections, sections};
 use super::scope::{CaseScope, CaseSections, target, values_of};
 use crate::config::read::{Child, Node, Part, Times, arg, child, later, map, name, node, of, parts, prop, text};
 use crate::diag::{Code, Diag, Spanned};
@@ -36,7 +36,7 @@ node! {
         /// What had a fault before the run. The gates accept it.
         known_faults: Vec<KnownFault> = child("known-fault", KnownFault::parts()).many(),
         /// What the instances answer.
-        answers: Vec<CaseAnswer> = all_answers(),
+        answers: Vec<CaseAnswer> = answers(),
         /// The declaration is refused. Without the node it must be accepted.
         refused: Vec<Spanned<String>> =
             values_of("refused", arg("TEXT", text().spanned()).about("A part of a message, or of its help.")),
@@ -78,7 +78,7 @@ fn before() -> Part<Option<String>, CaseScope> {
 /// The sections of the platform that a node names, and its own.
 fn declared(without_platform: &'static str) -> Part<(Option<CaseSections>, CaseSections), CaseScope> {
     let platform = text().and_then(|name, cx, scope: &CaseScope| {
-        let sections = scope.platforms.get(&name.value).map(|platform| platform.sections.clone());
+        let sections = scope.platforms.get(&name.value).cloned();
         sections.or_else(|| cx.fail(no_platform(&name, scope.platforms.keys())))
     });
     parts! {
@@ -89,21 +89,13 @@ fn declared(without_platform: &'static str) -> Part<(Option<CaseSections>, CaseS
     }
 }
 
-/// The platform of a case, whose mistakes are already reported.
-fn platform_of<'a>(case: &Node<'_>, scope: &'a CaseScope) -> Option<&'a CaseBase> {
-    scope.platforms.get(case.prop(PLATFORM)?.raw.value.as_string()?)
+/// The name of a case's platform, whose mistakes are already reported.
+pub(super) fn platform_of<'a>(case: &Node<'a>) -> Option<&'a str> {
+    case.prop(PLATFORM)?.raw.value.as_string()
 }
 
 /// All sections of a case.
 fn sections_of(case: &Node<'_>, scope: &CaseScope) -> CaseSections {
-    let inherited = platform_of(case, scope).into_iter().flat_map(|platform| platform.sections.clone());
-    inherited.chain(own_sections(case)).collect()
-}
-
-/// The answers of a case and of its platform.
-fn all_answers() -> Part<Vec<CaseAnswer>, CaseScope> {
-    answers().and_then(|own, case, scope| {
-        let inherited = platform_of(case, scope).map(|platform| platform.answers.as_slice());
-        Some(over_answers(inherited.unwrap_or_default(), own))
-    })
+    let inherited = platform_of(case).and_then(|name| scope.platforms.get(name)).cloned().unwrap_or_default();
+    inherited.into_iter().chain(own_sections(case)).collect()
 }

@@ -1,7 +1,7 @@
 //! Reads the test cases of a module: `modules/NAME/tests/*.kdl`, and the same below each fragment that it includes.
 
-use super::answers::answer_files;
-use super::case::{ModuleCase, case};
+use super::answers::{answer_files, over_answers};
+use super::case::{ModuleCase, case, platform_of};
 use super::platform::{self, platform};
 use super::scope::CaseScope;
 use crate::config::Files;
@@ -61,12 +61,17 @@ pub fn load_cases(
             cx.report(duplicate(&what, name.span, first.name.span, "give one of them another name"));
         }
     }
-    scope.platforms = platform::completed(&platforms, &cx);
+    let bases = platform::completed(&platforms, &cx);
+    scope.platforms = bases.iter().map(|(name, base)| (name.clone(), base.sections.clone())).collect();
     let mut cases = Vec::new();
     for (folder, node) in case_nodes {
         scope.files = texts_of_answers(files, folder, &node, &cx);
         scope.folder.clone_from(folder);
-        cases.extend(case.read(&node, &scope));
+        let Some(mut read) = case.read(&node, &scope) else { continue };
+        if let Some(base) = platform_of(&node).and_then(|name| bases.get(name)) {
+            read.answers = over_answers(&base.answers, read.answers);
+        }
+        cases.push(read);
     }
     (cases, cx.into_diagnostics())
 }

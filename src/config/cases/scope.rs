@@ -1,6 +1,5 @@
 //! What the nodes of a case can refer to, and parts that several of them have.
 
-use super::platform::CaseBase;
 use crate::config::read::{EntrySlot, Kind, Part, child, map, of, text};
 use crate::diag::Spanned;
 use indexmap::IndexMap;
@@ -12,8 +11,8 @@ pub(super) type CaseSections = IndexMap<&'static str, String>;
 /// What the nodes of a case can refer to.
 #[derive(Default)]
 pub(crate) struct CaseScope {
-    /// The platforms in all files of the module's cases.
-    pub(super) platforms: IndexMap<String, CaseBase>,
+    /// The sections of the platforms in all files of the module's cases.
+    pub(super) platforms: IndexMap<String, CaseSections>,
     /// The folder of the case's file.
     pub(super) folder: String,
     /// The texts of the files that its answers name. One that can't be read is reported, and missing here.

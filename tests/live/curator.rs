@@ -61,7 +61,7 @@ fn an_old_index_is_shown_and_deleted_by_a_job() {
     let left: Vec<_> = fs::read_dir(&run).expect("run").flatten().map(|entry| entry.file_name()).collect();
     assert!(!left.iter().any(|name| name.to_string_lossy().starts_with("job-")), "{left:?}");
     let told = lab.esplan(&["history"]).expect(0).text();
-    assert!(told.contains("esapply run curator-logs/delete --yes"), "{told}");
+    assert!(told.contains("esapply -v run curator-logs/delete --yes"), "{told}");
     lab.esplan(&["--detailed-exitcode"]).expect(0);
     refused(&lab);
     // The newer version needs other Python packages.

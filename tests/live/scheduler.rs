@@ -217,5 +217,5 @@ fn a_rollout_and_due_jobs_wait_for_each_other() {
     until("a run after the rollout", Duration::from_mins(1), || times(&runs).len() > before);
     assert_once(&times(&runs));
     let list = lab.esplan(&["jobs", "tick"]).stdout;
-    assert!(list.contains("is locked by") && list.contains("esapply --yes"), "{list}");
+    assert!(list.contains("is locked by") && list.contains("esapply -v --yes"), "{list}");
 }

@@ -105,7 +105,7 @@ fn the_client_of_redis_logs_in_and_a_failed_start_is_explained() {
     assert_eq!(tool(&lab, &["redis", "cli"], "GET 'a $(key)'\n"), (0, "it's\n".to_owned()));
     assert_eq!(tool(&lab, &["redis@node2", "cli", "DBSIZE"], ""), (0, "0\n".to_owned()));
     lab.esplan(&["--detailed-exitcode"]).expect(0);
-    assert!(lab.esplan(&["history"]).expect(0).stdout.contains("esapply tool redis@node2 cli DBSIZE"));
+    assert!(lab.esplan(&["history"]).expect(0).stdout.contains("esapply -v tool redis@node2 cli DBSIZE"));
     assert_eq!(lab.esplan(&["logs", "redis", "--grep", "Ready to accept"]).expect(0).stdout.lines().count(), 2);
     assert_eq!(lab.esplan(&["logs", "redis", "--errors"]).expect(0).stdout, "");
 

@@ -5,7 +5,7 @@ use super::Known;
 use super::consequences::has_run;
 use super::facts::{Facts, InstanceState};
 use crate::certificates::utc_date;
-use crate::desired::{DescriptionRecord, DesiredFile, JobDeletion};
+use crate::desired::{DescriptionRecord, DesiredJob, Instance, JobDeletion};
 use crate::inventory::{InstanceObservation, printable};
 use crate::model::InstanceId;
 use crate::plan::Deletion;
@@ -30,13 +30,24 @@ struct RecordedJob {
     deletes: Option<Vec<JobDeletion>>,
 }
 
-/// What the jobs of an instance delete once it has its declared files. A new platform has nothing to delete.
+impl RecordedJob {
+    fn is(&self, job: &DesiredJob) -> bool {
+        job.role.as_str() == self.role && job.name.as_str() == self.job
+    }
+}
+
+/// What the jobs of an instance delete once it has its declared files. A new service has nothing to delete.
 pub(in crate::plan) fn find(known: &Known<'_>) -> BTreeMap<InstanceId, Vec<Deletion>> {
     let schedulers: Vec<&Facts<'_>> =
         known.instances.values().filter(|facts| facts.declared.module.scheduled_jobs().is_some()).collect();
-    if !schedulers.iter().any(|facts| facts.switch) || is_first_install(known, &schedulers) {
+    if !schedulers.iter().any(|facts| facts.switch) {
         return BTreeMap::new();
     }
+    // Each host of a role has the job, and all have the same answer.
+    let is_second_try = is_second_try(known, &schedulers);
+    let jobs = known.input.platform.jobs.iter().filter(|job| job.deletes.is_some());
+    let jobs: BTreeMap<_, _> = jobs.map(|job| ((&job.role, &job.name), job)).collect();
+    let harmless: Vec<_> = jobs.into_values().filter(|job| has_only_new_data(known, job, is_second_try)).collect();
     // A job that is new on a host is compared with the same job on another one.
     let mut first_hosts: BTreeMap<&str, &Facts<'_>> = BTreeMap::new();
     for facts in &schedulers {
@@ -46,10 +57,12 @@ pub(in crate::plan) fn find(known: &Known<'_>) -> BTreeMap<InstanceId, Vec<Delet
     }
     let of_instance = |facts: &&Facts<'_>| {
         let records = facts.declared.files.iter().filter(|file| file.path().ends_with(RECORD));
-        let deletions = records.flat_map(|record| {
-            let has_job = facts.observed.is_some_and(|observed| observed.files.contains_key(record.path()));
-            let earlier = if has_job { Some(*facts) } else { first_hosts.get(record.path()).copied() };
-            of_job(known, facts, record, earlier)
+        let jobs = records.filter_map(|file| Some((file.path(), serde_json::from_str(&file.content).ok()?)));
+        let jobs = jobs.filter(|(_, job): &(_, RecordedJob)| !harmless.iter().any(|other| job.is(other)));
+        let deletions = jobs.flat_map(|(path, job)| {
+            let has_job = facts.observed.is_some_and(|observed| observed.files.contains_key(path));
+            let earlier = if has_job { Some(*facts) } else { first_hosts.get(path).copied() };
+            of_job(known, facts, path, &job, earlier)
         });
         (facts.id().clone(), deletions.collect())
     };
@@ -57,20 +70,19 @@ pub(in crate::plan) fn find(known: &Known<'_>) -> BTreeMap<InstanceId, Vec<Delet
     schedulers.iter().filter(is_switched).map(of_instance).collect()
 }
 
-/// Whether the platform is too new to have old data.
-fn is_first_install(known: &Known<'_>, schedulers: &[&Facts<'_>]) -> bool {
-    let is_untouched = |facts: &Facts<'_>| {
-        facts.state != InstanceState::Unseen && !has_run(facts) && !facts.observed.is_some_and(|seen| seen.has_data)
-    };
-    !has_data_from_elsewhere(known) && (known.instances.values().all(is_untouched) || is_second_try(known, schedulers))
-}
-
-/// Whether an instance is adopted, or a job works on an external service.
-fn has_data_from_elsewhere(known: &Known<'_>) -> bool {
+/// Whether all that a job works on is too new to have old data. A job works on the services that it needs, and without any on
+/// all instances.
+fn has_only_new_data(known: &Known<'_>, job: &DesiredJob, is_second_try: bool) -> bool {
     let platform = known.input.platform;
-    let is_needed = |module| platform.jobs.iter().any(|job| job.needed_modules.contains(module));
-    known.instances.values().any(|facts| facts.declared.adopts.is_some())
-        || platform.external.values().any(|external| is_needed(&external.instance.module.name.value))
+    let is_needed = |instance: &Instance| job.needed_modules.contains(&instance.module.name.value);
+    let works_on = |instance: &Instance| job.needed_modules.is_empty() || is_needed(instance);
+    let is_new = |facts: &Facts<'_>| {
+        let is_known = facts.state != InstanceState::Unseen && facts.declared.adopts.is_none();
+        is_known && if has_run(facts) { is_second_try } else { !facts.observed.is_some_and(|seen| seen.has_data) }
+    };
+    !platform.external.values().any(|external| is_needed(&external.instance))
+        && !platform.removed.values().any(works_on)
+        && known.instances.values().filter(|facts| works_on(facts.declared)).all(is_new)
 }
 
 /// Whether the first run has failed before a scheduler worked, less than a day ago.
@@ -98,8 +110,7 @@ fn is_second_try(known: &Known<'_>, schedulers: &[&Facts<'_>]) -> bool {
 fn may_exist(known: &Known<'_>, job: &RecordedJob, limit: &JobDeletion) -> bool {
     let platform = known.input.platform;
     let holds = || {
-        let declared =
-            platform.jobs.iter().find(|one| one.role.as_str() == job.role && one.name.as_str() == job.job)?;
+        let declared = platform.jobs.iter().find(|one| job.is(one))?;
         let condition = declared.deletes.iter().flatten().find(|one| one.what == limit.what)?.may_exist.as_ref()?;
         let instance = platform.declared.values().find(|instance| instance.id.role == declared.role)?;
         let answers = &known.input.inventory.services.get(&instance.service)?.settings;
@@ -110,11 +121,16 @@ fn may_exist(known: &Known<'_>, job: &RecordedJob, limit: &JobDeletion) -> bool 
     holds().unwrap_or(true)
 }
 
-/// What one job deletes, and did not where it has run `earlier`.
-fn of_job(known: &Known<'_>, facts: &Facts<'_>, record: &DesiredFile, earlier: Option<&Facts<'_>>) -> Vec<Deletion> {
-    let Ok(declared) = serde_json::from_str::<RecordedJob>(&record.content) else { return Vec::new() };
-    let recorded = earlier.and_then(|earlier| recorded(earlier, record.path())?.deletes);
-    let folder = record.path().trim_end_matches(RECORD);
+/// What the job with the record at `path` deletes, and did not where it has run `earlier`.
+fn of_job(
+    known: &Known<'_>,
+    facts: &Facts<'_>,
+    path: &str,
+    declared: &RecordedJob,
+    earlier: Option<&Facts<'_>>,
+) -> Vec<Deletion> {
+    let recorded = earlier.and_then(|earlier| recorded(earlier, path)?.deletes);
+    let folder = path.trim_end_matches(RECORD);
     let until_now = |limit: &JobDeletion| match (earlier, &recorded) {
         (None, _) => Some("none".to_owned()),
         (_, Some(recorded)) => match recorded.iter().find(|old| old.what == limit.what) {
@@ -139,7 +155,7 @@ fn of_job(known: &Known<'_>, facts: &Facts<'_>, record: &DesiredFile, earlier: O
         .deletes
         .iter()
         .flatten()
-        .filter(|limit| earlier.is_some() || may_exist(known, &declared, limit))
+        .filter(|limit| earlier.is_some() || may_exist(known, declared, limit))
         .filter_map(deletion)
         .collect()
 }

@@ -170,28 +170,21 @@ fn order(groups: &[StepGroup<'_>], instances: usize, plan: &Plan) -> String {
     format!(": {only}{}{leader}", canaries.chain(rest).collect::<Vec<_>>().join(", then "))
 }
 
-/// When the leader changes. The number of waves does not count a leader that goes alone.
+/// When the leader changes. One without a vote may be in any wave of its zone.
 fn turn_of_leader(group: &StepGroup<'_>) -> &'static str {
-    let kind = group.step.map(|step| &step.kind);
-    match kind {
-        Some(kind @ StepKind::PickNext { together: Some(together), .. }) if matches!(group.pace, Pace::Waves(_)) => {
-            if kind.leader_goes_alone() || !together.by_rules {
-                ", and the leader alone at the end"
-            } else {
-                ", with the leader in the last one"
-            }
-        }
-        _ => ", the leader last",
-    }
+    if group.zones.is_empty() { ", the leader last" } else { ", the leader's zone last" }
 }
 
-/// The pace of instances that the run chooses.
+/// The pace of instances that the run chooses. The number of waves depends on which one leads, so it is left out then.
 fn pace_of_picked(group: &StepGroup<'_>) -> String {
-    match group.pace {
-        Pace::Some(budget) => format!("{budget} at a time"),
-        Pace::Waves(waves) if group.zones.is_empty() => words::count(waves, "wave"),
-        Pace::Waves(waves) => format!("zone by zone in {}", words::count(waves, "wave")),
-        Pace::One | Pace::All => pace_of_waves(&vec![1; group.take]),
+    let by_zone = if group.zones.is_empty() { "" } else { "zone by zone in " };
+    match (group.pace, group.step.map(|step| &step.kind)) {
+        (Pace::Waves(_), Some(StepKind::PickNext { budget, .. })) if group.leader_last => {
+            format!("{by_zone}waves of up to {budget}")
+        }
+        (Pace::Waves(waves), _) => format!("{by_zone}{}", words::count(waves, "wave")),
+        (Pace::Some(budget), _) => format!("{budget} at a time"),
+        (Pace::One | Pace::All, _) => pace_of_waves(&vec![1; group.take]),
     }
 }
 

@@ -104,6 +104,12 @@ fn with_zones_metrics_and_backup(file: &str) -> String {
     )
 }
 
+fn with_external(module: &str, block: &str) -> String {
+    let (before, role) = FILE.split_once(&format!("    {module} on=")).expect("a role");
+    let after = role.split_once("\n    }\n").expect("its end").1;
+    format!("{before}{module} external=\"{module}.example.com\" {{ {block} }}\n{after}")
+}
+
 /// The outputs of `LIMITS`, from the life of one platform.
 async fn outputs(file: &str) -> BTreeMap<&'static str, String> {
     let (mut logs, mut texts) = (LogPlatform::new(file), BTreeMap::new());
@@ -181,6 +187,9 @@ fn the_second_try_of_a_first_install_deletes_nothing_and_calls_no_run_lost() {
         let text = logs.plan_text(&inventory, Detail::Full);
         assert!(text.contains("bootstrap scheduler") && !text.contains("deletes") && !text.contains("lost"), "{text}");
 
+        let text = logs.plan_text(&with_dead_host(inventory), Detail::Full);
+        assert!(text.contains("deletes the indices"), "node3 may have older indices: {text}");
+
         // After days of this state the indices may be old enough.
         tokio::time::sleep(std::time::Duration::from_hours(48)).await;
         inventory = logs.observe().await;
@@ -198,12 +207,32 @@ fn a_first_install_deletes_data_that_it_finds_on_the_hosts_or_in_an_external_ser
         host.instances.entry("opensearch".to_owned()).or_default().has_data = true;
         assert!(logs.plan_text(&inventory, Detail::Brief).contains("deletes the indices lines-*"));
 
-        let (before, role) = FILE.split_once("    opensearch on=").expect("a role");
-        let after = role.split_once("\n    }\n").expect("its end").1;
-        let external = "opensearch external=\"search.example.com\"";
-        let mut logs = LogPlatform::new(&format!("{before}{external}\n{after}"));
+        let mut logs = LogPlatform::new(&with_external("opensearch", ""));
         let inventory = logs.observe().await;
         assert!(logs.plan_text(&inventory, Detail::Brief).contains("deletes the indices lines-*"));
+    });
+}
+
+#[test]
+fn a_job_deletes_nothing_where_only_other_services_have_data_or_are_unknown() {
+    paused(async {
+        let file = edited(FILE, "hosts {", "hosts {\napp1 address=\"10.0.1.1\" number=9");
+        let mut logs = LogPlatform::new(&edited(&file, "shipper on=\"node[1-3]\"", "shipper on=\"app1\""));
+        let mut inventory = logs.observe().await;
+        let unseen = Observation::Unseen(NotObserved { why: "no answer".to_owned() });
+        inventory.hosts.insert(HostName::new("app1").expect("a host"), unseen);
+        let Some(Observation::Seen(host)) = inventory.hosts.values_mut().last() else { panic!("an observed host") };
+        host.instances.entry("kafka".to_owned()).or_default().has_data = true;
+        let deletes = |inventory: &Inventory| logs.plan_text(inventory, Detail::Full).contains("deletes the indices");
+        assert!(!deletes(&inventory));
+        assert!(deletes(&with_dead_host(inventory)), "node3 may have indices");
+
+        let topics = r#"topic "log-lines" partitions=6 max.message.bytes=2097152
+            topic "log-lines-refused" partitions=1 max.message.bytes=2097152"#;
+        let mut logs = LogPlatform::new(&with_external("kafka", topics));
+        let inventory = logs.observe().await;
+        let text = logs.plan_text(&inventory, Detail::Full);
+        assert!(text.contains("bootstrap scheduler") && !text.contains("deletes"), "{text}");
     });
 }
 
@@ -229,7 +258,7 @@ fn a_job_that_can_delete_existing_data_is_a_point_of_no_return() {
 }
 
 #[test]
-fn a_leader_that_votes_is_not_counted_among_the_waves() {
+fn waves_are_not_counted_where_their_number_depends_on_the_leader() {
     paused(async {
         let more_hosts = "hosts {\nnode4 address=\"10.0.0.4\" number=4\nnode5 address=\"10.0.0.5\" number=5";
         let file = edited(&edited(FILE, "hosts {", more_hosts), "kafka on=\"node[1-3]", "kafka on=\"node[1-5]");
@@ -239,7 +268,7 @@ fn a_leader_that_votes_is_not_counted_among_the_waves() {
         logs.declare(&edited(&file, "acls \"strict\"", "acls \"strict\"; heap \"2g\""));
         let inventory = logs.observe().await;
         let text = logs.plan_text(&inventory, Detail::Brief);
-        assert!(text.contains(", and the leader alone at the end\n"), "{text}");
+        assert!(text.contains("kafka@node[1-5]: a canary, then waves of up to 2, the leader last\n"), "{text}");
     });
 }
 

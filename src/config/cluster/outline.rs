@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 pub struct Outline {
     /// The sections. One that several files have is one node.
     pub sections: Vec<OutlineNode>,
-    /// The digests of the other files, such as the lock and modules. Those beside the cluster's file have their paths from there.
+    /// The digests of the other files, such as the lock and modules. Their paths begin at the folder of the cluster's file.
     pub other_files: BTreeMap<String, Digest>,
 }
 
@@ -49,10 +49,7 @@ impl Outline {
             }
         }
         let others = files.iter().filter(|(path, _)| tree.texts.iter().all(|(read, _)| read != *path));
-        let folder = path.rfind('/').map_or("", |end| &path[..=end]);
-        let with_digest = |(path, bytes): (&String, &Vec<u8>)| {
-            (path.strip_prefix(folder).unwrap_or(path).to_owned(), Digest::of(bytes))
-        };
+        let with_digest = |(other, bytes): (&String, &Vec<u8>)| (seen_from(path, other), Digest::of(bytes));
         Some(Self { sections, other_files: others.map(with_digest).collect() })
     }
 
@@ -100,6 +97,14 @@ impl OutlineNode {
         let properties = self.properties.iter().map(|(name, value)| format!("{name}={value}"));
         std::iter::once(self.title()).chain(properties).collect::<Vec<_>>().join(" ")
     }
+}
+
+/// The way from the folder of `file` to `other`: `../ca.pem`. Both paths begin at the same folder.
+fn seen_from(file: &str, other: &str) -> String {
+    let folders: Vec<&str> = file.split_inclusive('/').filter(|part| part.ends_with('/')).collect();
+    let shared = folders.iter().zip(other.split_inclusive('/')).take_while(|(own, part)| *own == part).count();
+    let below: String = other.split_inclusive('/').skip(shared).collect();
+    "../".repeat(folders.len() - shared) + &below
 }
 
 struct DescribedFiles<'a>(&'a BTreeMap<String, Vec<u8>>);

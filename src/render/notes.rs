@@ -69,11 +69,16 @@ pub(super) fn refusal_line(refusal: &Refusal, writer: &TextWriter) -> String {
     labelled("refused:", Tone::Bad, &format!("{message} ({})", refusal.name), writer)
 }
 
+/// Whether a refusal can be waived, and its own help does not say how.
+pub(super) fn help_lacks_waiver(refusal: &Refusal) -> bool {
+    refusal.can_be_waived() && !refusal.help.contains(&format!("--waive {}=", refusal.name))
+}
+
 /// The way out of a refusal, with its waiver.
 pub(super) fn help_line(refusal: &Refusal, writer: &TextWriter) -> String {
     let (way_out, option) = (printable(&refusal.help, LONGEST * 2), format!("--waive {}=", refusal.name));
-    let lacks_waiver = refusal.can_be_waived() && !way_out.contains(&option);
-    let waiver = if lacks_waiver { format!("; or waive it with {option}\"reason\"") } else { String::new() };
+    let waiver =
+        if help_lacks_waiver(refusal) { format!("; or waive it with {option}\"reason\"") } else { String::new() };
     format!("    {}\n", wrapped(&format!("help: {way_out}{waiver}"), 4, 10, writer.width))
 }
 

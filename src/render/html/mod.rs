@@ -82,7 +82,7 @@ struct PageRefusal {
     message: String,
     help: String,
     waived: Option<String>,
-    can_be_waived: bool,
+    help_lacks_waiver: bool,
 }
 
 #[derive(Serialize)]
@@ -204,7 +204,7 @@ fn page_refusal(refusal: &crate::plan::Refusal) -> PageRefusal {
         name: refusal.name.to_string(),
         message: notes::message(&refusal.message_with_place()),
         help: refusal.help.clone(),
-        can_be_waived: refusal.can_be_waived(),
+        help_lacks_waiver: notes::help_lacks_waiver(refusal),
         waived: refusal.waived.as_deref().map(notes::message),
     }
 }

@@ -15,7 +15,7 @@ pub(super) fn judge(reading: &Reading<'_>, violations: &mut Vec<Violation>) {
         for roll in step.kind.rolls() {
             judge_roll(reading, number, step, roll, violations);
             judge_hand_started(reading, step, roll, violations);
-            judge_join(step, roll, violations);
+            judge_join(reading, number, step, roll, violations);
         }
         judge_pick(reading, &numbers, step, violations);
     }
@@ -63,11 +63,18 @@ fn judge_hand_started(reading: &Reading<'_>, step: &Step, roll: &Roll, violation
     }
 }
 
-/// A join raises the majority at once. So the others are ready before, and the start follows.
-fn judge_join(step: &Step, roll: &Roll, violations: &mut Vec<Violation>) {
+/// A join raises the majority at once. So the others are ready before, the start follows, and no other voter joins meanwhile.
+fn judge_join(reading: &Reading<'_>, number: usize, step: &Step, roll: &Roll, violations: &mut Vec<Violation>) {
     let Some(join) = roll.position(|action| matches!(action, Action::Join)) else { return };
     let others_awaited = roll.position(|action| matches!(action, Action::AwaitOthers { .. }));
+    let joins_too = |other: &Roll| {
+        other.service == roll.service && other.instance != roll.instance && other.actions.contains(&Action::Join)
+    };
+    let mut other_joins =
+        reading.plan.steps.iter().enumerate().filter(|(_, other)| other.kind.rolls().iter().any(joins_too));
     let is_safe = others_awaited.is_some_and(|awaited| awaited < join)
+        && other_joins
+            .all(|(other, _)| reading.order.is_before(other, number) || reading.order.is_before(number, other))
         && roll.position(Action::is_start).is_some_and(|start| start > join);
     if !is_safe {
         violations.push(Violation::JoinsUnsafely { step: step.id.0.clone(), instance: roll.instance.clone() });

@@ -120,7 +120,17 @@ fn a_join_that_does_not_wait_for_the_others_or_follows_the_start_is_found() {
     };
     assert!(!is_found(&[others.clone(), Action::Join], &[]));
     assert!(is_found(&[Action::Join, others.clone()], &[]));
-    assert!(is_found(&[others], &[Action::Join]));
+    assert!(is_found(std::slice::from_ref(&others), &[Action::Join]));
+
+    let at_the_same_time = spoilt(|plan| {
+        for step in &mut plan.steps {
+            if let StepKind::Roll(roll) = &mut step.kind {
+                roll.actions.splice(..0, [others.clone(), Action::Join]);
+                step.after.clear();
+            }
+        }
+    });
+    assert!(at_the_same_time.iter().any(|one| matches!(one, Violation::JoinsUnsafely { .. })), "{at_the_same_time:?}");
 }
 
 #[test]

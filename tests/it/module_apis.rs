@@ -2,6 +2,13 @@
 
 use crate::module_cases::{esplan, with_module};
 use crate::module_guide::{module_of_guide, tutorial_steps};
+use crate::modules::expanded_with;
+use es_cluster::cases::converged;
+use es_cluster::cli::files::DiskFiles;
+use es_cluster::config::{KnownModules, ModuleSearchPath};
+use es_cluster::inventory::Observation;
+use es_cluster::plan::{PlanInput, PlanOptions, Target, plan};
+use std::fs;
 
 #[track_caller]
 fn assert_passes(name: &str, module: &str, cases: &str) {
@@ -98,4 +105,33 @@ fn voters_join_one_at_a_time_and_not_while_another_one_leaves() {
             plan { has "etcd@node4 would join etcd while all its instances restart"; }
         }"#;
     assert_passes("etcd", &recreated, cases);
+}
+
+#[test]
+fn no_voter_joins_while_one_that_has_lost_its_data_stays_down() {
+    let (module, _) = tutorial_steps().pop().expect("the whole module");
+    let folder = with_module("etcd", &module, "");
+    let file = r#"cluster "c"; versions { etcd "3.4.23"; }
+        hosts { "node[1-4]" address="192.0.2.[1-4]"; }; roles { etcd on="node[1-4]"; }"#;
+    let path = |name| folder.path().join(name).display().to_string();
+    fs::write(path("cluster.kdl"), file).expect("written");
+    let folders =
+        [path("modules").as_str(), concat!(env!("CARGO_MANIFEST_DIR"), "/modules")].map(ModuleSearchPath::from);
+    let modules = KnownModules::new(ModuleSearchPath(folders.into_iter().flat_map(|path| path.0).collect()));
+    let platform = expanded_with(&modules, &DiskFiles, &path("cluster.kdl")).expect("a platform");
+    let refusals = |empty_hosts: &[&str]| {
+        let mut inventory = converged(&platform);
+        for (name, host) in &mut inventory.hosts {
+            if let (true, Observation::Seen(host)) = (empty_hosts.contains(&name.as_str()), host) {
+                host.instances.clear();
+            }
+        }
+        let only = vec![Target::parse("etcd@node4", &platform).expect("a target")];
+        let options = PlanOptions { only, ..PlanOptions::default() };
+        let (plan, _) = plan(&PlanInput { platform: &platform, inventory: &inventory, options: &options });
+        plan.refusals.into_iter().map(|refusal| refusal.message).collect::<Vec<_>>()
+    };
+    assert_eq!(refusals(&["node4"]), [""; 0]);
+    let found = refusals(&["node2", "node4"]);
+    assert!(found.iter().any(|message| message.contains("while etcd@node2 is not up")), "{found:?}");
 }

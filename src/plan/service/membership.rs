@@ -34,18 +34,23 @@ pub(in crate::plan) fn judge(known: &Known<'_>, safety: &mut Safety) {
 /// Refuses a first start while a removed voter has the service's data: the new voters would form an empty service. Where
 /// voters are told of each other they get no first start, and `joins.rs` judges the change.
 fn refuse_second_service(known: &Known<'_>, service: &DesiredService, safety: &mut Safety) {
+    let voters: Vec<&Facts<'_>> = known.of_service(service).filter(|facts| facts.declared.votes).collect();
     let gets_first_start = service.module.members.joins.is_empty()
-        && known.of_service(service).all(has_never_run)
-        && known.of_service(service).any(|facts| facts.declared.votes && is_brought_up(known, facts));
+        && voters.iter().copied().all(has_never_run)
+        && voters.iter().any(|facts| is_brought_up(known, facts));
     if !gets_first_start {
         return;
     }
     let name = &service.name;
     if let Some(old) = removed::of_service(&known.input, name).iter().find(|removed| removed.is_voting_member()) {
-        let message =
-            format!("no instance of {name} stays, so the new ones would start without the data of {}", old.id());
-        let help = "declare the old instances beside the new ones and apply; then take the old ones out";
-        safety.refuse(Refusal::MEMBERSHIP, message, help);
+        let message = format!("no voter of {name} stays, so the new ones would start without the data of {}", old.id());
+        let help = if voters.iter().any(|facts| facts.id().host == old.id().host) {
+            format!("name the role `{}` again: its data folder has that name", old.id().role)
+        } else {
+            "move one voter at a time: declare a new one beside the old ones and apply, then take an old one out"
+                .to_owned()
+        };
+        safety.refuse(Refusal::MEMBERSHIP, message, &help);
     }
 }
 

@@ -5,14 +5,10 @@ use crate::desired::{self, Platform};
 use crate::diag::{Code, Diag, Diagnostics};
 use crate::lock::{Lock, made_up_lock};
 use crate::model::{Contents, Digest, ModuleCase, ModuleName, Secret};
-use std::collections::VecDeque;
 use std::sync::Arc;
 
 /// The name of a case's `cluster.kdl` in reports.
 pub(super) const FILE: &str = "(declaration)";
-
-/// How many platforms of a module are kept. Cases with the same declaration mostly stand close together.
-const KEPT_PLATFORMS: usize = 16;
 
 /// A declaration that can be rendered.
 pub(super) struct CasePlatform {
@@ -34,13 +30,12 @@ pub(super) struct CasePlatforms<'a> {
     files: &'a dyn Files,
     modules: &'a mut KnownModules,
     module: &'a ModuleName,
-    /// The one that was used last comes first.
-    recent: VecDeque<(CaseDeclaration<'a>, Arc<CasePlatform>)>,
+    rendered: Vec<(CaseDeclaration<'a>, Arc<CasePlatform>)>,
 }
 
 impl<'a> CasePlatforms<'a> {
     pub(super) const fn new(files: &'a dyn Files, modules: &'a mut KnownModules, module: &'a ModuleName) -> Self {
-        Self { files, modules, module, recent: VecDeque::new() }
+        Self { files, modules, module, rendered: Vec::new() }
     }
 
     /// The platform of a case's declaration, or of its `before`. The error has its mistakes, with their texts.
@@ -51,14 +46,18 @@ impl<'a> CasePlatforms<'a> {
             locked_source: case.locked_source.as_deref(),
             contains: case.contains.as_ref().map(|paths| paths.iter().map(|path| path.as_str()).collect()),
         };
-        let position = self.recent.iter().position(|(earlier, _)| *earlier == declaration);
-        let platform = match position.and_then(|position| self.recent.remove(position)) {
-            Some((_, platform)) => platform,
-            None => Arc::new(self.render(&declaration)?),
-        };
-        self.recent.push_front((declaration, Arc::clone(&platform)));
-        self.recent.truncate(KEPT_PLATFORMS);
+        if let Some((_, platform)) = self.rendered.iter().find(|(earlier, _)| *earlier == declaration) {
+            return Ok(Arc::clone(platform));
+        }
+        let platform = Arc::new(self.render(&declaration)?);
+        self.rendered.push((declaration, Arc::clone(&platform)));
         Ok(platform)
+    }
+
+    /// Frees the platforms that none of these cases declares.
+    pub(super) fn keep_only_for(&mut self, cases: &[ModuleCase]) {
+        let texts = cases.iter().flat_map(|case| case.before.iter().chain([&case.declaration]));
+        self.rendered.retain(|(rendered, _)| texts.clone().any(|text| text == rendered.text));
     }
 
     fn render(&mut self, declaration: &CaseDeclaration<'_>) -> Result<CasePlatform, Vec<Diag>> {
@@ -101,7 +100,7 @@ pub fn expand_alone(loaded: &Loaded, known: &Lock) -> (Option<Platform>, Diagnos
     let secrets = loaded.cluster.secrets.keys().map(without_value).collect();
     let mut lock = made_up_lock(&loaded.cluster);
     lock.artifacts.extend(known.artifacts.clone());
-    desired::expand(loaded, &lock, Digest::of(b""), &secrets)
+    desired::expand_for_checks(loaded, &lock, &secrets)
 }
 
 /// The files that a case sees.

@@ -3,6 +3,7 @@
 //! A case goes through the code that a real run uses: `config`, `desired`, the planner and the prober. Only the lock, the
 //! values of secrets, the state of the hosts and the answers of services are made up.
 
+mod answer_targets;
 mod consequences;
 mod converged;
 mod coverage;
@@ -22,6 +23,7 @@ pub use declaration::expand_alone;
 use crate::config::{self, Files, KnownModules};
 use crate::diag::{Diag, Place, Sources};
 use crate::model::ModuleName;
+use answer_targets::AnswerTargets;
 use coverage::Coverage;
 use declaration::CasePlatforms;
 use run::CaseRun;
@@ -79,9 +81,15 @@ pub async fn test_module(
     }
     let mut coverage = Coverage::new(module);
     let mut platforms = CasePlatforms::new(files, &mut modules, &module.name.value);
+    let mut targets = AnswerTargets::default();
+    let mut all_failures = Vec::new();
+    for (number, case) in cases.iter().enumerate() {
+        platforms.keep_only_for(&cases[number..]);
+        all_failures.push(CaseRun { module, case }.run(&mut platforms, &mut coverage, &mut targets).await);
+    }
     let mut results = Vec::new();
-    for case in &cases {
-        let failures = CaseRun { module, case }.run(&mut platforms, &mut coverage).await;
+    for (case, mut failures) in cases.iter().zip(all_failures) {
+        failures.extend(targets.take_unknown(case));
         let failures = failures
             .into_iter()
             .map(|failure| CaseFailure { place: sources.place(failure.span), message: failure.value });

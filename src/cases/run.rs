@@ -1,5 +1,6 @@
 //! Runs one case.
 
+use super::answer_targets::AnswerTargets;
 use super::consequences::CaseChange;
 use super::converged::converged;
 use super::coverage::{Coverage, Decided};
@@ -41,6 +42,7 @@ impl<'a> CaseRun<'a> {
         &self,
         platforms: &mut CasePlatforms<'a>,
         coverage: &mut Coverage<'_>,
+        targets: &mut AnswerTargets,
     ) -> Vec<Spanned<String>> {
         let declared = platforms.of(self.case, &self.case.declaration);
         let refusals = declared.as_ref().map_or_else(Clone::clone, |declared| declared.platform.file_conflicts.diags());
@@ -59,6 +61,7 @@ impl<'a> CaseRun<'a> {
             Ok(world) => world,
             Err(failure) => return vec![failure],
         };
+        targets.note(self.case, |name| has_instance(&world.platform, name));
         let mut failures = Vec::new();
         for expectation in &self.case.expectations {
             let unmet = self.check(&world, expectation, coverage).await.err();
@@ -101,11 +104,10 @@ impl<'a> CaseRun<'a> {
             platform = Arc::new(Arc::unwrap_or_clone(platform).with_observed(&observed, &earlier_module, None));
             inventory = Some(observed);
         }
-        let all_instances = || platform.declared.keys().chain(platform.removed.keys());
         // A platform may answer for an instance that the case does not declare.
         let own_answers = self.case.answers.iter().filter(|answer| answer.distance == 0);
         let targets = self.case.down.iter().chain(own_answers.flat_map(|answer| &answer.on));
-        if let Some(unknown) = targets.into_iter().find(|name| !all_instances().any(|id| is_named(id, name))) {
+        if let Some(unknown) = targets.into_iter().find(|name| !has_instance(&platform, name)) {
             return Err(Spanned::new(format!("`{}` names no instance of the case", unknown.value), unknown.span));
         }
         let roles = loaded.cluster.roles.iter().filter(|role| role.module.value == self.module.name.value);
@@ -328,4 +330,8 @@ fn in_words(reports: &[Diag]) -> String {
         format!("  {place}{}{label}{help}", report.message)
     };
     reports.iter().map(line).collect::<Vec<_>>().join("\n")
+}
+
+fn has_instance(platform: &Platform, name: &Spanned<String>) -> bool {
+    platform.declared.keys().chain(platform.removed.keys()).any(|id| is_named(id, name))
 }

@@ -12,9 +12,12 @@ use crate::config::{KnownModules, ModuleOrigin, ModuleSearchPath};
 use crate::diag::Place;
 use crate::render::count;
 use serde_json::json;
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
+use std::iter;
+use std::num::NonZero;
 use std::panic::resume_unwind;
-use std::sync::LazyLock;
+use std::sync::{LazyLock, Mutex, PoisonError};
 use std::thread;
 use tokio::runtime::Handle;
 
@@ -52,21 +55,20 @@ pub(super) fn test(common: &CommonFlags, flags: &ModuleTestFlags, terminal: &Ter
     let names: Vec<&String> =
         if flags.names.is_empty() { folders.keys().collect() } else { flags.names.iter().collect() };
     let runtime = Handle::current();
-    let test_one = &|name: &String| {
-        let (modules, folder) = match folders.get(name) {
-            Some(folder) if folder.origin == ModuleOrigin::Own => (&*in_use, folder.path.as_str()),
-            Some(_) => (&*of_release, built_in::FOLDER),
-            None => (&*in_use, built_in::FOLDER),
-        };
-        runtime.block_on(cases::test_module(&DiskFiles, modules, name, folder))
+    let source_of = |name: &str| match folders.get(name) {
+        Some(folder) if folder.origin == ModuleOrigin::Own => (&*in_use, folder.path.as_str()),
+        Some(_) => (&*of_release, built_in::FOLDER),
+        None => (&*in_use, built_in::FOLDER),
     };
-    // Cases only compute, so each module gets a thread.
-    let results: Vec<_> = thread::scope(|scope| {
-        let start = |name| thread::Builder::new().stack_size(STACK).spawn_scoped(scope, move || test_one(name));
-        let threads = names.into_iter().map(start).collect::<Result<Vec<_>, _>>()?;
-        Ok(threads.into_iter().map(|thread| thread.join().unwrap_or_else(|panic| resume_unwind(panic))).collect())
-    })
-    .map_err(|cause: std::io::Error| CliError::new(format!("a thread can't be started: {cause}")))?;
+    let results = largest_first(
+        &names,
+        |name| source_of(name).0.file_count(name),
+        |name| {
+            let (modules, folder) = source_of(name);
+            runtime.block_on(cases::test_module(&DiskFiles, modules, name, folder))
+        },
+    )
+    .map_err(|cause| CliError::new(format!("a thread can't be started: {cause}")))?;
     let reports = results.into_iter().collect::<Result<Vec<_>, _>>();
     let reports = reports.map_err(|mistakes| CliError::new(render_diagnostics(&mistakes, terminal.colour())))?;
     terminal.print(&match flags.format {
@@ -82,6 +84,27 @@ pub(super) fn test(common: &CommonFlags, flags: &ModuleTestFlags, terminal: &Ter
     }
     let fails = |report: &ModuleReport| failed(report).next().is_some() || flags.strict && !report.uncovered.is_empty();
     Ok(if reports.iter().any(fails) { Exit::Error } else { Exit::Done })
+}
+
+/// The result of `test` for each module, in their order. Cases only compute, so each processor gets a thread. A large module
+/// that began last would keep one of them busy alone.
+fn largest_first<T: Send>(
+    names: &[&String],
+    size: impl Fn(&str) -> usize,
+    test: impl Fn(&str) -> T + Sync,
+) -> std::io::Result<Vec<T>> {
+    let mut waiting: Vec<_> = names.iter().enumerate().collect();
+    waiting.sort_by_cached_key(|(_, name)| size(name));
+    let waiting = Mutex::new(waiting);
+    let next = || waiting.lock().unwrap_or_else(PoisonError::into_inner).pop();
+    let work = || iter::from_fn(next).map(|(number, name)| (number, test(name))).collect::<Vec<_>>();
+    thread::scope(|scope| {
+        let start = |_| thread::Builder::new().stack_size(STACK).spawn_scoped(scope, work);
+        let processors = thread::available_parallelism().map_or(1, NonZero::get);
+        let threads = (0..processors.min(names.len())).map(start).collect::<Result<Vec<_>, _>>()?;
+        let results = threads.into_iter().flat_map(|thread| thread.join().unwrap_or_else(|panic| resume_unwind(panic)));
+        Ok(results.collect::<BTreeMap<_, _>>().into_values().collect())
+    })
 }
 
 fn failed(report: &ModuleReport) -> impl Iterator<Item = &CaseOutcome> {

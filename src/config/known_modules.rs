@@ -61,6 +61,11 @@ impl KnownModules {
         &self.sources
     }
 
+    /// The number of files of a module; 0 if it is not known.
+    pub fn file_count(&self, name: &str) -> usize {
+        ModuleName::new(name).ok().and_then(|name| self.modules.get(&name)).map_or(0, |known| known.files.len())
+    }
+
     /// One of the modules.
     ///
     /// # Errors

@@ -212,13 +212,13 @@ fn digests_change_only_with_files_that_are_in_use() {
         loaded(&texts)
     };
     let unused = with("modules/other.kdl", "no-such", "not-any");
-    assert_eq!((unused.file_digest, unused.modules_digest), (before.file_digest, before.modules_digest));
+    assert_eq!((unused.file_digest, unused.modules_digest()), (before.file_digest, before.modules_digest()));
     let template = with("modules/store/store.yml", "heap:", "size:");
     assert_eq!(template.file_digest, before.file_digest);
-    assert_ne!(template.modules_digest, before.modules_digest);
+    assert_ne!(template.modules_digest(), before.modules_digest());
     let included = with("etc/hosts.kdl", "rack=\"a\"", "rack=\"b\"");
     assert_ne!(included.file_digest, before.file_digest);
-    assert_eq!(included.modules_digest, before.modules_digest);
+    assert_eq!(included.modules_digest(), before.modules_digest());
 }
 
 /// The names of the roles, with the number of their schedules.

@@ -38,9 +38,17 @@ pub(super) fn by_default(module: &Module, context: &Context) -> Json {
 pub(super) struct Secrets {
     /// Their values by parameter; `None` when not all of them are known.
     pub(super) open: Option<Json>,
-    /// For each secret another text in its place, and its mark. A template that renders differently with that text uses
-    /// the secret.
-    pub(super) each: Vec<(Json, Digest)>,
+    /// One for each secret of each parameter.
+    pub(super) each: Vec<ReplacedSecret>,
+}
+
+/// A parameter with another text in place of one secret. A template that renders differently with it uses the secret.
+pub(super) struct ReplacedSecret {
+    /// The name of the parameter in templates.
+    pub(super) param: String,
+    pub(super) value: Json,
+    /// The mark of the secret.
+    pub(super) mark: Digest,
 }
 
 pub(super) fn secrets<'a>(
@@ -59,8 +67,8 @@ pub(super) fn secrets<'a>(
                     Value::Secret(secret.clone())
                 }
             };
-            let mark = secrets.get(&one.0).map(Secret::mark);
-            each.extend(mark.map(|mark| (json!({ name.clone(): value.replace_secrets(&another) }), mark)));
+            let Some(mark) = secrets.get(&one.0).map(Secret::mark) else { continue };
+            each.push(ReplacedSecret { param: name.clone(), value: json!(value.replace_secrets(&another)), mark });
         }
         let text = |secret: &SecretRef| Some(secrets.get(&secret.0)?.value()?.expose().to_owned());
         if used.iter().any(|secret| text(secret).is_none()) {

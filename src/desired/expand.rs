@@ -18,7 +18,29 @@ pub fn expand(
     lock_digest: Digest,
     secrets: &IndexMap<String, Secret>,
 ) -> (Option<Platform>, Diagnostics) {
-    let inputs = Inputs { file: loaded.file_digest, modules: loaded.modules_digest, lock: lock_digest };
+    let inputs = Inputs { file: loaded.file_digest, modules: loaded.modules_digest(), lock: lock_digest };
+    with_inputs(loaded, lock, inputs, secrets)
+}
+
+/// Like [`expand`], for a platform that no plan is saved for. It lacks the digests of the modules and the lock.
+pub fn expand_for_checks(
+    loaded: &Loaded,
+    lock: &Lock,
+    secrets: &IndexMap<String, Secret>,
+) -> (Option<Platform>, Diagnostics) {
+    with_inputs(loaded, lock, only_file(loaded), secrets)
+}
+
+fn only_file(loaded: &Loaded) -> Inputs {
+    Inputs { file: loaded.file_digest, modules: Digest::of(b""), lock: Digest::of(b"") }
+}
+
+fn with_inputs(
+    loaded: &Loaded,
+    lock: &Lock,
+    inputs: Inputs,
+    secrets: &IndexMap<String, Secret>,
+) -> (Option<Platform>, Diagnostics) {
     let declaration = Declaration { cluster: &loaded.cluster, modules: &loaded.modules, lock, earlier_trusts: None };
     let mut mistakes = Diagnostics::new();
     let mut platform = platform::render(declaration, secrets, inputs.clone(), &mut mistakes);
@@ -41,7 +63,7 @@ pub fn without_refusals(loaded: &Loaded, lock: &Lock, secrets: &IndexMap<String,
     for module in modules.values_mut() {
         Arc::make_mut(module).refusals.mistakes.clear();
     }
-    let inputs = Inputs { file: loaded.file_digest, modules: loaded.modules_digest, lock: Digest::of(b"") };
+    let inputs = only_file(loaded);
     let declaration = Declaration { cluster: &loaded.cluster, modules: &modules, lock, earlier_trusts: None };
     platform::render(declaration, secrets, inputs, &mut Diagnostics::new()).declared.into_values().collect()
 }

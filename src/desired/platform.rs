@@ -6,24 +6,21 @@ use super::disks::Disks;
 use super::draft::{self, InstanceDraft, remembered};
 use super::free;
 use super::host_requirements::RenderedRequirements;
-use super::launch::LAUNCHER;
 use super::missing_secrets::missing_secrets;
 use super::neighbours::{Neighbours, ServiceContexts};
 use super::network::client_groups;
+use super::process_definition::{ProcessDefinition, definition};
 use super::refusals::{FreeConfigs, Objections, Objector, refuse};
 use super::render::Renderer;
 use super::scheduled::{ScheduledJobs, with_software};
 use super::used_services::UsedNames;
 use super::{
     Acceptance, DesiredFile, DesiredProcess, DesiredService, Inputs, Instance, Platform, adoption, files, generations,
-    host_logs, host_requirements, hosts, jobs, launch, limits, metrics_files, overruled_keys, systemd, tls_names,
+    host_logs, host_requirements, hosts, jobs, limits, metrics_files, overruled_keys, systemd, tls_names,
 };
 use crate::diag::{Code, Diag, Diagnostics};
 use crate::expr::{Context, Memo, SharedValue, Watched};
-use crate::model::{
-    Cluster, Digest, FileConflicts, InstanceId, Name, OnChange, Process, RoleId, RunAs, Secret, ServiceName,
-    SupervisorKind,
-};
+use crate::model::{Cluster, Digest, FileConflicts, InstanceId, Name, RoleId, Secret, ServiceName};
 use indexmap::IndexMap;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -138,14 +135,6 @@ impl RenderedInstance {
         self.content_generation = generations::content_generation(&files, &self.software, &self.disks);
         self.files = files.into();
     }
-}
-
-/// A process with the files that define it.
-#[derive(Clone)]
-struct ProcessDefinition {
-    process: Arc<DesiredProcess>,
-    /// `launch` and the supervisor's entry.
-    files: [DesiredFile; 2],
 }
 
 /// Renders the instances with a common [`draft::RoleCommon`]. The memos keep results that are the same for several of
@@ -264,17 +253,12 @@ impl RenderLayer {
         files.sort_by(|a, b| a.place.cmp(&b.place));
         let disks = Arc::new(Disks::of(draft));
         let content_generation = generations::content_generation(&files, &draft.common.software, &disks);
-        let mut restart_generation = generations::restart_generation(&files, &draft.common.software);
-        if !draft.module.live.is_empty() {
-            draft.module.live.iter().for_each(|live| _ = renderer.value(&live.value));
-            // A live parameter changes without a restart, so the restart generation is made with its default value.
-            let context = context.with(&context::by_default(draft.module, &context));
-            let mut renderer = Renderer::new(&context, Some(&self.secrets), draft.id.to_string(), mistakes);
-            let mut memos: Vec<_> = draft.module.files.iter().map(|_| Memo::default()).collect();
-            let mut with_defaults = files::render(draft, watched, &mut memos, &mut renderer);
-            with_defaults.extend(definition.files);
-            restart_generation = generations::restart_generation(&with_defaults, &draft.common.software);
-        }
+        draft.module.live.iter().for_each(|live| _ = renderer.value(&live.value));
+        // A live parameter changes without a restart, so the restart generation is made with its default value.
+        let with_defaults =
+            self.files_with_defaults(draft, watched, mistakes).map(|own| [own, definition.files.into()].concat());
+        let restart_generation =
+            generations::restart_generation(with_defaults.as_ref().unwrap_or(&files), &draft.common.software);
         Some(RenderedInstance {
             disks,
             software: Arc::clone(&draft.common.software),
@@ -286,83 +270,23 @@ impl RenderLayer {
             restart_generation,
         })
     }
-}
 
-/// Renders the process, its launcher and the supervisor's entry.
-fn definition(
-    cluster: &Cluster,
-    draft: &InstanceDraft<'_>,
-    spec: &Process,
-    renderer: &mut Renderer<'_>,
-) -> Option<ProcessDefinition> {
-    let process = process(cluster, draft, spec, renderer)?;
-    let locks_memory = spec.limits.memlock.is_some() && renderer.holds(spec.limits.memlock.as_ref())?;
-    let (role, folders) = (&draft.id.role, &draft.common.folders);
-    let run_as = draft.role.run_as_on(&draft.id.host).cloned().or_else(|| cluster.user.as_deref().map(RunAs::parse));
-    let launcher = launch::script(role, folders, &process, &spec.limits, locks_memory, run_as.as_ref());
-    let launcher = files::fixed(LAUNCHER, launcher, 0o755);
-    let kind = SupervisorKind::of_module(cluster.supervisor.as_str());
-    let entry = match kind {
-        SupervisorKind::Supervisord => launch::entry(role, folders, &process),
-        SupervisorKind::Systemd => systemd::unit(role, folders, &process, &spec.limits, locks_memory),
-    };
-    // A changed entry needs no restart: supervisord reads it at each start, and systemd at any time.
-    let entry = DesiredFile { on_change: OnChange::Nothing, ..files::fixed(kind.entry(), entry, 0o644) };
-    Some(ProcessDefinition { process: Arc::new(process), files: [launcher, entry] })
-}
-
-fn process(
-    cluster: &Cluster,
-    draft: &InstanceDraft<'_>,
-    spec: &Process,
-    renderer: &mut Renderer<'_>,
-) -> Option<DesiredProcess> {
-    let [command, first_start, logs, prepare, check, reload_command] =
-        [&spec.command, &spec.first_start, &spec.logs, &spec.prepare, &spec.check, &spec.reload_command]
-            .map(|templates| renderer.words(templates));
-    // A mistake in an argument does not hide one in the program.
-    let beginning = command.clone().or_else(|| renderer.words(spec.command.get(..1)?));
-    if beginning.is_some_and(|words| !words.first().is_some_and(|program| program.starts_with('/'))) {
-        let span = spec.command.first().map_or(draft.module.name.span, |word| word.0.span);
-        renderer.report(Diag::at(Code::RenderFailed, span, "the first word of a command is an absolute path"));
-    }
-    let mut env = BTreeMap::new();
-    for (name, template) in &spec.env {
-        let plain = |c: char| c.is_ascii_alphanumeric() || c == '_';
-        if name.is_empty() || name.starts_with(|c: char| c.is_ascii_digit()) || !name.chars().all(plain) {
-            let message = format!("`{name}` is not a valid name for an environment variable");
-            renderer.report(Diag::at(Code::BadName, template.0.span, message));
+    /// The module's files with the defaults of all live parameters. `None` if the instance has these values anyway.
+    fn files_with_defaults(
+        &self,
+        draft: &InstanceDraft<'_>,
+        watched: &Watched,
+        mistakes: &mut Diagnostics,
+    ) -> Option<Vec<DesiredFile>> {
+        let context = watched.over(&self.context);
+        let defaults = context::by_default(draft.module, &context);
+        if defaults.as_object()?.iter().all(|(name, default)| context.get(name).as_ref() == Some(default)) {
+            return None;
         }
-        // An empty variable is left out: some programs react to a variable that exists.
-        if let Some(value) = renderer.text(template).filter(|value| !value.is_empty()) {
-            env.insert(name.clone(), value);
-        }
+        let mut renderer = Renderer::new(&context.with(&defaults), Some(&self.secrets), draft.id.to_string(), mistakes);
+        let mut memos: Vec<_> = draft.module.files.iter().map(|_| Memo::default()).collect();
+        Some(files::render(draft, watched, &mut memos, &mut renderer))
     }
-    let (command, mut first_start, logs, check) = (command?, first_start?, logs?, check?);
-    let prepare = prepare?;
-    // A word that only some versions or some instances need is empty for the others.
-    first_start.retain(|word| !word.is_empty());
-    let check = launch::with_environment(&check, &env, &draft.common.folders);
-    let reload_command = launch::with_environment(&reload_command?, &env, &draft.common.folders);
-    let mut all_logs = vec![launch::console(&draft.common.folders)];
-    all_logs.extend(logs);
-    // With systemd the output of the launcher is in the journal.
-    if SupervisorKind::of_module(cluster.supervisor.as_str()) == SupervisorKind::Supervisord {
-        all_logs.push(launch::launch_log(&draft.id.role, &draft.common.folders));
-    }
-    Some(DesiredProcess {
-        command,
-        prepare: if prepare.first().is_some_and(|program| !program.is_empty()) { prepare } else { Vec::new() },
-        first_start,
-        check,
-        env,
-        program: draft.id.role.to_string(),
-        stop_signal: spec.stop_signal.clone(),
-        stop_within: spec.stop_within,
-        reload_signal: spec.reload_signal.clone(),
-        reload_command,
-        logs: all_logs,
-    })
 }
 
 fn services(

@@ -1,11 +1,12 @@
 //! Renders templates for one instance. Every error has its place in the module. The renderer also finds out which files
 //! contain secrets.
 
-use super::context::Secrets;
+use super::context::{ReplacedSecret, Secrets};
 use super::escape::{self, Cause, RenderFailure};
 use crate::diag::{Code, Diag, Diagnostics, Span, Spanned};
 use crate::expr::{Context, ExprError, ExprErrorKind, RenderedPiece};
 use crate::model::{Digest, Escape, Expr, Template};
+use serde_json::json;
 
 /// Characters of a value that a message shows.
 const LONGEST_SHOWN: usize = 100;
@@ -14,8 +15,7 @@ const LONGEST_SHOWN: usize = 100;
 pub(super) struct Renderer<'a> {
     /// With the names of secrets in place of their values.
     masked: Context,
-    /// For each secret a context with another text in its place, and its mark.
-    each: Vec<(Context, Digest)>,
+    each: &'a [ReplacedSecret],
     /// With the values of the secrets, if the instance has any and they are known.
     open: Option<Context>,
     /// The instance, for messages.
@@ -52,13 +52,12 @@ impl<'a> Renderer<'a> {
     /// The names of secrets win over those of the context.
     pub(super) fn new(
         context: &Context,
-        secrets: Option<&Secrets>,
+        secrets: Option<&'a Secrets>,
         subject: String,
         mistakes: &'a mut Diagnostics,
     ) -> Self {
         let masked = context.clone();
-        let each: Vec<_> =
-            secrets.iter().flat_map(|secrets| &secrets.each).map(|(other, mark)| (masked.with(other), *mark)).collect();
+        let each = secrets.map_or(&[][..], |secrets| &secrets.each);
         let open = secrets
             .and_then(|secrets| secrets.open.as_ref())
             .filter(|_| !each.is_empty())
@@ -110,8 +109,9 @@ impl<'a> Renderer<'a> {
         let render = |context: &Context| escape::render(context, template, escape);
         let text = render(&self.masked)?;
         let mut marks = Vec::new();
-        for (other, mark) in &self.each {
-            if render(other)? != text {
+        // A template reads a parameter only by its name.
+        for ReplacedSecret { param, value, mark } in self.each.iter().filter(|one| template.contains(&one.param)) {
+            if render(&self.masked.with(&json!({ param: value })))? != text {
                 marks.push(mark.to_string());
             }
         }
@@ -121,7 +121,7 @@ impl<'a> Renderer<'a> {
             if open.as_ref().is_none_or(|open| *open == text) {
                 return Ok(RenderedFile { text, sealed: None });
             }
-            marks.extend(self.each.iter().map(|(_, mark)| mark.to_string()));
+            marks.extend(self.each.iter().map(|one| one.mark.to_string()));
         }
         // Another `escape` can change the bytes of a secret, and leave the masked text as it is.
         marks.extend(escape.map(|escape| escape.word().to_owned()));

@@ -168,3 +168,18 @@ fn the_backup_of_the_manual_passes_its_case() {
     let did = esplan(with_module("ledger", module, case).path(), &["modules", "test", "ledger"]);
     assert_eq!(did.code, 0, "{did:?}");
 }
+
+#[test]
+fn an_answer_of_a_platform_for_an_instance_that_no_case_has_is_one_failure() {
+    let with_target = |host: &str| {
+        let cases = format!(
+            r#"platform "one" {{ roles {{ files on="node1"; }}; answer "GET /" "{{}}" on="{host}"; }}
+            case "alone" platform="one" {{ command {{ lacks "unusual"; }}; }}
+            case "with a second" platform="one" {{ roles {{ files on="node[1-2]"; }}; command {{ lacks "unusual"; }}; }}"#
+        );
+        esplan(with_module("files", MODULE, &cases).path(), &["modules", "test", "files"]).stdout
+    };
+    assert!(with_target("node2").ends_with("2 passed, 0 failed\n"), "{}", with_target("node2"));
+    let misspelt = with_target("nod2");
+    assert!(misspelt.contains("`nod2` names no instance") && misspelt.ends_with("1 passed, 1 failed\n"), "{misspelt}");
+}

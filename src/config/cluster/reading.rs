@@ -43,8 +43,6 @@ pub struct Loaded {
     pub declared: FileConflicts,
     /// Digest of the file and everything that it includes.
     pub file_digest: Digest,
-    /// Digest of the modules in use with their templates.
-    pub modules_digest: Digest,
     /// The files of the users' own certificates.
     pub certificate_paths: CertificatePaths,
     /// Where each module in use comes from.
@@ -173,6 +171,13 @@ fn check_sections(top: &Node<'_>, path: &str) {
     }
 }
 
+impl Loaded {
+    /// Digest of the modules in use with their templates.
+    pub fn modules_digest(&self) -> Digest {
+        library::digest(&self.module_files)
+    }
+}
+
 /// Runs the checks across sections. `all_versions`: every line of `versions` was understood.
 fn checked(
     mut cluster: Cluster,
@@ -199,7 +204,6 @@ fn checked(
     let module_files = library.files_of(&in_use);
     Loaded {
         module_origins: modules.keys().map(|name| (name.clone(), library.origin(name))).collect(),
-        modules_digest: library::digest(&module_files),
         declared: compat::declared(&cluster, checked.conflicts, sources),
         warnings: checked.warnings,
         module_files,

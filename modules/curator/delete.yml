@@ -4,13 +4,5 @@ actions:
     description: delete what is older than {{ delete_after }} days
     options:
       ignore_empty_list: True
-    filters:
-      - filtertype: pattern
-        kind: prefix
-        value: {{ ("(reindexed-v[0-9]+-)?" ~ prefix) }}
-      - filtertype: age
-        source: name
-        direction: older
-        timestring: {{ timestring }}
-        unit: days
+{% include "by-age.yml" %}
         unit_count: {{ delete_after }}

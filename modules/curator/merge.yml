@@ -6,15 +6,7 @@ actions:
       max_num_segments: {{ segments }}
       timeout_override: 21600
       ignore_empty_list: True
-    filters:
-      - filtertype: pattern
-        kind: prefix
-        value: {{ ("(reindexed-v[0-9]+-)?" ~ prefix) }}
-      - filtertype: age
-        source: name
-        direction: older
-        timestring: {{ timestring }}
-        unit: days
+{% include "by-age.yml" %}
         unit_count: {{ merge_after }}
       - filtertype: forcemerged
         max_num_segments: {{ segments }}

@@ -8,13 +8,5 @@ actions:
       allocation_type: require
       wait_for_completion: False
       ignore_empty_list: True
-    filters:
-      - filtertype: pattern
-        kind: prefix
-        value: {{ ("(reindexed-v[0-9]+-)?" ~ prefix) }}
-      - filtertype: age
-        source: name
-        direction: older
-        timestring: {{ timestring }}
-        unit: days
+{% include "by-age.yml" %}
         unit_count: {{ warm_after }}

@@ -8,15 +8,7 @@ node.master: {{ "master" in node_roles }}
 node.data: {{ "data" in node_roles }}
 node.ingest: {{ "ingest" in node_roles }}
 {%- endif %}
-{%- for key, value in (attr or {}) | items %}
-{{ "node.attr." ~ key }}: {{ value | string }}
-{%- endfor %}
-{%- if host.zone and zone_attribute not in (attr or {}) %}
-{{ zone_key }}: {{ host.zone }}
-{%- endif %}
-{%- if sets_awareness %}
-# Allocation awareness is {{ awareness }}, by a persistent setting of the cluster.
-{%- endif %}
+{% include "attributes.yml" %}
 path.data: {{ dirs.all_data if dirs.all_data | length > 1 else dirs.data }}
 path.logs: "{{ dirs.log }}"
 {%- for key, value in repository_settings %}
@@ -43,18 +35,7 @@ cluster.routing.allocation.same_shard.host: {{ same_shard_host }}
 {%- if max_shards_per_node is not none and version_at_least(version, "6.7.0") %}
 cluster.max_shards_per_node: {{ max_shards_per_node }}
 {%- endif %}
-{%- if recovery_rate is not none %}
-indices.recovery.max_bytes_per_sec: {{ recovery_rate | kib }}kb
-{%- endif %}
-{%- if disk_low %}
-cluster.routing.allocation.disk.watermark.low: "{{ disk_low }}"
-{%- endif %}
-{%- if disk_high %}
-cluster.routing.allocation.disk.watermark.high: "{{ disk_high }}"
-{%- endif %}
-{%- if disk_flood %}
-cluster.routing.allocation.disk.watermark.flood_stage: "{{ disk_flood }}"
-{%- endif %}
+{% include "disk-limits.yml" %}
 {%- if tls %}
 xpack.security.transport.ssl.certificate: tls/certificate.pem
 xpack.security.transport.ssl.key: tls/key.pem

@@ -50,36 +50,5 @@ heartbeat.monitors:
   schedule: "@every {{ period | millis }}ms"
   timeout: {{ timeout | millis }}ms
 {%- endfor %}
-output.{{ output }}:
-  hosts:
-{%- for address in output_addresses %}
-  - {{ address }}
-{%- endfor %}
-{%- for name, value in output_settings | items if value is not none %}
-  {{ name }}: {{ value }}
-{%- endfor %}
-setup.template.enabled: {{ template and output != "kafka" }}
-{%- if output != "kafka" %}
-setup.template.name: "{{ index }}-{{ version }}"
-setup.template.pattern: "{{ index }}-{{ version }}{{ "-*" if before_8 }}"
-{%- endif %}
-{%- if without_lifecycle %}
-setup.ilm.enabled: false
-{%- endif %}
-{%- if fields %}
-fields: {{ fields }}
-{%- endif %}
-{%- if tags %}
-tags: {{ tags }}
-{%- endif %}
-http.enabled: true
-http.host: "{{ host.address }}"
-http.port: {{ http_port }}
-logging.level: {{ log_level }}
-logging.to_files: true
-logging.files:
-  path: "{{ dirs.log }}"
-  name: heartbeat
-  keepfiles: 7
-  permissions: 0640
-seccomp.enabled: {{ seccomp }}
+{% include "output.yml" %}
+{% include "common.yml" %}

@@ -1,12 +1,5 @@
 # {{ instance.name }}: written by es_cluster, edits by hand are drift.
-server.name: "{{ instance.name }}"
-server.host: "{{ host.address }}"
-server.port: {{ port }}
-{%- if tls %}
-server.ssl.enabled: true
-server.ssl.certificate: {{ tls.certificate }}
-server.ssl.key: {{ tls.key }}
-{%- endif %}
+{% include "server.yml" %}
 opensearch.hosts:
 {%- for url in search_urls %}
   - {{ url }}

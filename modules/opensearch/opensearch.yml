@@ -2,15 +2,7 @@
 cluster.name: {{ cluster_name or cluster.name }}
 node.name: "{{ own_name }}"
 node.roles: {{ node_roles | each(vendors_word) | unique | list }}
-{%- for key, value in (attr or {}) | items %}
-{{ "node.attr." ~ key }}: {{ value | string }}
-{%- endfor %}
-{%- if host.zone and zone_attribute not in (attr or {}) %}
-{{ zone_key }}: {{ host.zone }}
-{%- endif %}
-{%- if sets_awareness %}
-# Allocation awareness is {{ awareness }}, by a persistent setting of the cluster.
-{%- endif %}
+{% include "attributes.yml" %}
 path.data: {{ dirs.all_data if dirs.all_data | length > 1 else dirs.data }}
 path.logs: "{{ dirs.log }}"
 {%- for key, value in repository_settings %}
@@ -28,18 +20,7 @@ cluster.routing.allocation.same_shard.host: {{ same_shard_host }}
 {%- if max_shards_per_node is not none %}
 cluster.max_shards_per_node: {{ max_shards_per_node }}
 {%- endif %}
-{%- if recovery_rate is not none %}
-indices.recovery.max_bytes_per_sec: {{ recovery_rate | kib }}kb
-{%- endif %}
-{%- if disk_low %}
-cluster.routing.allocation.disk.watermark.low: "{{ disk_low }}"
-{%- endif %}
-{%- if disk_high %}
-cluster.routing.allocation.disk.watermark.high: "{{ disk_high }}"
-{%- endif %}
-{%- if disk_flood %}
-cluster.routing.allocation.disk.watermark.flood_stage: "{{ disk_flood }}"
-{%- endif %}
+{% include "disk-limits.yml" %}
 {%- if tls %}
 {#- One file has the key and the certificate, so a node never reloads one without the other. #}
 plugins.security.ssl.transport.pemcert_filepath: tls/keystore.pem

@@ -33,7 +33,7 @@ pub use data::RowShape;
 pub use engine::{Context, SharedValue};
 pub use error::{ExprError, ExprErrorKind};
 pub use functions::{loopback, url_host};
-pub use named::{NamedExpression, attribute_paths, on_one_line, with_named};
+pub use named::{NamedExpression, attribute_paths, on_one_line, with_included, with_named};
 pub use pieces::RenderedPiece;
 pub use secret_filters::names_of_secrets;
 pub use watch::{Memo, ReadMark, Watched};

@@ -1,4 +1,4 @@
-//! Replaces the names of expressions in a text by the expressions.
+//! Replaces the names of expressions and of included files in a text by what they stand for.
 
 use super::each_row;
 use super::scan::{MAX_TEXT, Tag};
@@ -48,6 +48,23 @@ pub fn with_named(text: &str, template: bool, find: FindNamed<'_, '_>) -> Result
         }
     }
     Ok(made + &text[done..])
+}
+
+/// Replaces each `{% include "FILE" %}` of a template by the text of that file, without its last line break.
+pub fn with_included(text: &str, text_of: impl Fn(&str) -> String) -> String {
+    let (mut made, mut done) = (String::with_capacity(text.len()), 0);
+    for tag in tags(text) {
+        let Some(statement) = text[tag.clone()].strip_suffix("%}") else { continue };
+        let argument = statement.trim_matches('-').trim().strip_prefix("include").map(str::trim_start);
+        let in_quotes = |quote| argument?.strip_prefix(quote)?.strip_suffix(quote).filter(|file| !file.contains(quote));
+        let Some(file) = in_quotes('"').or_else(|| in_quotes('\'')) else { continue };
+        let (before, included) = (&text[done..tag.start - "{%".len()], text_of(file));
+        made.push_str(if statement.starts_with('-') { before.trim_end() } else { before });
+        let lines = included.strip_suffix('\n').unwrap_or(&included);
+        made.push_str(lines.strip_suffix('\r').unwrap_or(lines));
+        done = if statement.ends_with('-') { text.len() - text[tag.end..].trim_start().len() } else { tag.end };
+    }
+    made + &text[done..]
 }
 
 /// An expression with these arguments in place of its parameters.
@@ -218,7 +235,7 @@ fn string(text: &str, quote: char) -> usize {
 
 #[cfg(test)]
 mod tests {
-    use super::{NamedExpression, on_one_line, with_named};
+    use super::{NamedExpression, on_one_line, with_included, with_named};
     use std::collections::BTreeSet;
 
     fn replaced(text: &str, template: bool) -> Result<String, String> {
@@ -264,6 +281,14 @@ mod tests {
             "rows {{ rows | length }}{# {{ rows }} #}{% raw %}{{ rows }}{% endraw %}{% for r in rows %}{% endfor %}";
         let want = "rows {{ (body | list) | length }}{# {{ rows }} #}{% raw %}{{ rows }}{% endraw %}{% for r in (body | list) %}{% endfor %}";
         assert_eq!(named(text, true), want);
+    }
+
+    #[test]
+    fn an_include_stands_for_the_lines_of_its_file() {
+        let whole = |text| with_included(text, |file| format!("<{file}>\n"));
+        assert_eq!(whole("a\n{% include \"b.yml\" %}\nc {%- include 'd' -%} e"), "a\n<b.yml>\nc<d>e");
+        let others = "{% raw %}{% include 'a' %}{% endraw %}{# {% include 'a' %} #}{% include 'a' ~ 'b' %}";
+        assert_eq!(whole(others), others);
     }
 
     #[test]

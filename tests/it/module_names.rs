@@ -101,3 +101,32 @@ fn a_wrong_name_is_reported_with_its_place_and_the_line_to_write() {
         assert!(did.code == 1 && did.stderr.contains(place) && did.stderr.contains(says), "{from} -> {to}: {did:?}");
     }
 }
+
+#[test]
+fn a_template_includes_the_lines_of_another_one_with_its_names() {
+    let module = r#"module "app" {
+        doc "Has a file of two templates."
+        let twice "port * 2"
+        params { port type="port" default=4000; }
+        files { "app.conf" template="app.conf" on-change="restart"; }
+        process { command "/usr/bin/app"; }
+    }"#;
+    let case = r#"case "it" { roles { app on="node1"; }; file "app.conf" { has "first\nport 8000\nlast"; } }"#;
+    let with_templates = |included: &str, text: &str| {
+        let folder = with_module("app", module, case);
+        let including = format!("first\n{{% include \"{included}\" %}}\nlast\n");
+        fs::write(folder.path().join("modules/app/app.conf"), including).expect("written");
+        fs::write(folder.path().join("modules/app/port.conf"), text).expect("written");
+        esplan(folder.path(), &["modules", "test", "app"])
+    };
+    let did = with_templates("port.conf", "port {{ twice }}\n");
+    assert_eq!(did.code, 0, "{did:?}");
+    for (included, text, says, place) in [
+        ("prot.conf", "{{ twice }}", "there is no template `prot.conf`", "app.conf:2"),
+        ("port.conf", "\n\n{{ twise }}", "`twise` is not defined", "port.conf:3"),
+        ("port.conf", "{% include 'app.conf' %}", "can't include `app.conf`", "port.conf:1"),
+    ] {
+        let did = with_templates(included, text);
+        assert!(did.code == 1 && did.stderr.contains(says) && did.stderr.contains(place), "{did:?}");
+    }
+}

@@ -64,6 +64,7 @@ pub(super) mod search_path;
 mod settings;
 mod silences;
 mod status;
+mod template_files;
 mod texts;
 mod tls;
 mod tool;

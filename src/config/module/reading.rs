@@ -3,9 +3,7 @@
 use super::artifact::add_part_names;
 use super::definition::{Module, own_name};
 use super::exports::add_used_names;
-use super::files::FileContent;
 use super::metrics::add_metrics_names;
-use super::names;
 use super::needs::add_login_names;
 use super::params::params_section;
 use super::probe_words::ProbeOn;
@@ -13,6 +11,7 @@ use super::read_lets::named_expression;
 use super::requires::requirement;
 use super::resource_settings::add_settings_of_resources;
 use super::scope::Scope;
+use super::template_files::checked_templates;
 use super::texts::Template;
 use super::tls::add_tls_name;
 use super::visibility::Visibility;
@@ -20,7 +19,6 @@ use crate::config::read::{Child, Cx, Node, Spec, Times, child};
 use crate::diag::{Code, Diag, SourceId, Spanned};
 use crate::primitives::ModuleName;
 use indexmap::IndexMap;
-use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 static MODULE: LazyLock<Child<Module, Scope>> = LazyLock::new(|| {
@@ -108,32 +106,6 @@ fn scope_of(
     add_used_names(module, &mut scope);
     add_login_names(module, &mut scope);
     scope
-}
-
-/// Checks the template files that the module uses, and replaces the names of expressions in them.
-fn checked_templates(
-    module: &Module,
-    mut templates: IndexMap<String, Template>,
-    scope: &Scope,
-) -> IndexMap<String, Template> {
-    let of_tools = module.tools.values().flat_map(|tool| tool.files.values());
-    let of_collector = module.collects_metrics.iter().flat_map(|collector| collector.files.values());
-    let plain = module.jobs.values().flat_map(|job| job.files.values()).chain(of_tools).chain(of_collector);
-    let contents = module.files.iter().map(|file| &file.content).chain(plain.map(|file| &file.content));
-    let more = if module.scheduled_jobs().is_some() { names::SCHEDULED } else { &[] };
-    let of_clients = module.client.files.values().map(|file| (&file.content, names::CLIENT));
-    let used: BTreeMap<&String, &[&str]> = of_clients
-        .chain(contents.map(|content| (content, more)))
-        .filter_map(
-            |(content, more)| if let FileContent::TemplateFile(name) = content { Some((name, more)) } else { None },
-        )
-        .collect();
-    for (name, more) in used {
-        if let Some(template) = templates.get_mut(name) {
-            *template = scope.template_file(name, template.0.clone(), more);
-        }
-    }
-    templates
 }
 
 /// Completes `after` with the services that the module uses, and with those of `changes-after`.

@@ -209,6 +209,13 @@ impl Scope {
         }
     }
 
+    /// Lets an included template see the `let`s that the including one sees, unless a file has claimed it.
+    pub(super) fn share_owner(&self, including: &str, included: &str) {
+        if let Some(owner) = self.templates.get(including).and_then(|owner| owner.get()) {
+            self.claim_template(included, *owner);
+        }
+    }
+
     /// Whether the module's folder has a file. Reports a missing one.
     pub(super) fn has_file(&self, name: &Spanned<String>) -> bool {
         if self.templates.contains_key(&name.value) {

@@ -43,8 +43,8 @@ pub(in crate::plan) fn find(known: &Known<'_>) -> BTreeMap<InstanceId, Vec<Delet
     if !schedulers.iter().any(|facts| facts.switch) {
         return BTreeMap::new();
     }
-    // Each host of a role has the job, and all have the same answer.
     let is_second_try = is_second_try(known, &schedulers);
+    // Each host of a role has the job, and all have the same answer.
     let jobs = known.input.platform.jobs.iter().filter(|job| job.deletes.is_some());
     let jobs: BTreeMap<_, _> = jobs.map(|job| ((&job.role, &job.name), job)).collect();
     let harmless: Vec<_> = jobs.into_values().filter(|job| has_only_new_data(known, job, is_second_try)).collect();
@@ -70,14 +70,17 @@ pub(in crate::plan) fn find(known: &Known<'_>) -> BTreeMap<InstanceId, Vec<Delet
     schedulers.iter().filter(is_switched).map(of_instance).collect()
 }
 
-/// Whether all that a job works on is too new to have old data. A job works on the services that it needs, and without any on
-/// all instances.
+/// Whether all that a job works on is too new to have old data. A job works on the services that it needs, and without such
+/// a service on the data and logs of all instances.
 fn has_only_new_data(known: &Known<'_>, job: &DesiredJob, is_second_try: bool) -> bool {
     let platform = known.input.platform;
     let is_needed = |instance: &Instance| job.needed_modules.contains(&instance.module.name.value);
-    let works_on = |instance: &Instance| job.needed_modules.is_empty() || is_needed(instance);
+    let works_on_all = !platform.declared.values().any(is_needed);
+    let works_on = |instance: &Instance| works_on_all || is_needed(instance);
     let is_new = |facts: &Facts<'_>| {
-        let is_known = facts.state != InstanceState::Unseen && facts.declared.adopts.is_none();
+        // The content of a declared log folder is not observed.
+        let may_have_logs = works_on_all && facts.declared.disks.log.is_some();
+        let is_known = facts.state != InstanceState::Unseen && facts.declared.adopts.is_none() && !may_have_logs;
         is_known && if has_run(facts) { is_second_try } else { !facts.observed.is_some_and(|seen| seen.has_data) }
     };
     !platform.external.values().any(|external| is_needed(&external.instance))
@@ -94,8 +97,9 @@ fn is_second_try(known: &Known<'_>, schedulers: &[&Facts<'_>]) -> bool {
         |record: &&DescriptionRecord| a_day_ago.as_ref().is_some_and(|then| record.at.replace('T', " ") > *then);
     let first = inventory.last_applied().filter(|record| record.number == 1).filter(is_recent);
     let has_worked = |seen: &InstanceObservation| seen.current.is_some() && (!seen.on_trial || seen.previous.is_some());
+    // A run writes all files before its first start. If it has left the scheduler out, its plan could not warn.
     let is_unfinished = |facts: &&Facts<'_>| {
-        !facts.observed.is_some_and(has_worked)
+        facts.observed.is_some_and(|seen| !seen.generations.is_empty() && !has_worked(seen))
             && first.is_some_and(|record| record.lists(facts.id(), &facts.declared.service))
     };
     // The count of descriptions begins again on an older platform whose hosts carried none.

@@ -8,7 +8,7 @@ mod log_platform;
 use crate::golden;
 use crate::platform::drive::{paused, settle};
 use es_cluster::inventory::{Inventory, NotObserved, Observation, Verdict};
-use es_cluster::model::{HostName, InstanceId, Name, RoleId, ServiceName};
+use es_cluster::model::{HostName, InstanceId, ModuleName, Name, RoleId, ServiceName};
 use es_cluster::plan::{PlanOptions, Target};
 use es_cluster::render::Detail;
 use es_cluster::sim::{Faults, GenerationFault};
@@ -183,12 +183,20 @@ fn the_second_try_of_a_first_install_deletes_nothing_and_calls_no_run_lost() {
         let mut logs = LogPlatform::new(FILE);
         logs.cluster.set_faults(Faults { unstartable: [id("opensearch", "node2")].into(), ..Faults::default() });
         assert_eq!(logs.apply().await.exit_code(), 4);
-        let mut inventory = logs.observe().await;
+        let inventory = logs.observe().await;
         let text = logs.plan_text(&inventory, Detail::Full);
         assert!(text.contains("bootstrap scheduler") && !text.contains("deletes") && !text.contains("lost"), "{text}");
 
         let text = logs.plan_text(&with_dead_host(inventory), Detail::Full);
         assert!(text.contains("deletes the indices"), "node3 may have older indices: {text}");
+
+        // As after a first run with `--only`, whose plan did not have the job.
+        let mut inventory = logs.observe().await;
+        for host in inventory.hosts.values_mut() {
+            let Observation::Seen(host) = host else { panic!("an observed host") };
+            host.instances.remove("scheduler");
+        }
+        assert!(logs.plan_text(&inventory, Detail::Full).contains("deletes the indices"));
 
         // After days of this state the indices may be old enough.
         tokio::time::sleep(std::time::Duration::from_hours(48)).await;
@@ -233,6 +241,30 @@ fn a_job_deletes_nothing_where_only_other_services_have_data_or_are_unknown() {
         let inventory = logs.observe().await;
         let text = logs.plan_text(&inventory, Detail::Full);
         assert!(text.contains("bootstrap scheduler") && !text.contains("deletes"), "{text}");
+    });
+}
+
+#[test]
+fn a_job_without_a_declared_service_may_delete_what_any_instance_has() {
+    paused(async {
+        let cleaner = "roles {\ncleaner on=\"node1\" { schedule \"clean\" every=\"1d\"; }";
+        let file = edited(FILE, "roles {", cleaner);
+        let with_log_folder = edited(&file, "acls \"strict\"", "acls \"strict\"; log \"/var/log/kafka\"");
+        for (file, may_have_logs) in [(file, false), (with_log_folder, true)] {
+            let mut logs = LogPlatform::new(&file);
+            let inventory = logs.observe().await;
+            assert_eq!(logs.plan_text(&inventory, Detail::Full).contains("deletes old logs"), may_have_logs);
+        }
+
+        let mut logs = LogPlatform::new(FILE);
+        logs.apply().await.assert_done();
+        logs.declare(&edited(FILE, "\"30d\"", "\"7d\""));
+        let inventory = logs.observe().await;
+        logs.platform
+            .jobs
+            .iter_mut()
+            .for_each(|job| job.needed_modules = vec![ModuleName::new("redis").expect("a name")]);
+        assert!(logs.plan_text(&inventory, Detail::Brief).contains("deletes the indices lines-*"));
     });
 }
 

@@ -4,7 +4,7 @@
 use super::Service;
 use super::removal::judge_quorum;
 use super::roll::{RollOptions, prepare_stop, start_process, stop_process};
-use crate::desired::DesiredService;
+use crate::desired::{About, DesiredService, Instance};
 use crate::model::InstanceId;
 use crate::plan::known::Known;
 use crate::plan::known::facts::{Facts, InstanceState};
@@ -31,7 +31,7 @@ pub(in crate::plan) fn judge(known: &Known<'_>, safety: &mut Safety) {
     }
 }
 
-/// Refuses a first start while a removed voter has the service's data: the new voters would form an empty service. Where
+/// Refuses a first start while a former voter has the service's data: the new voters would form an empty service. Where
 /// voters are told of each other they get no first start, and `joins.rs` judges the change.
 fn refuse_second_service(known: &Known<'_>, service: &DesiredService, safety: &mut Safety) {
     let voters: Vec<&Facts<'_>> = known.of_service(service).filter(|facts| facts.declared.votes).collect();
@@ -42,16 +42,30 @@ fn refuse_second_service(known: &Known<'_>, service: &DesiredService, safety: &m
         return;
     }
     let name = &service.name;
-    if let Some(old) = removed::of_service(&known.input, name).iter().find(|removed| removed.is_voting_member()) {
-        let message = format!("no voter of {name} stays, so the new ones would start without the data of {}", old.id());
-        let help = if voters.iter().any(|facts| facts.id().host == old.id().host) {
-            format!("name the role `{}` again: its data folder has that name", old.id().role)
-        } else {
-            "move one voter at a time: declare a new one beside the old ones and apply, then take an old one out"
-                .to_owned()
-        };
-        safety.refuse(Refusal::MEMBERSHIP, message, &help);
+    let removed = removed::of_service(&known.input, name);
+    let removed_voter = removed.iter().find(|removed| removed.is_voting_member()).map(|removed| removed.instance);
+    let former_voter = || known.of_service(service).find(|facts| has_voted(facts)).map(|facts| facts.declared);
+    let Some(old) = removed_voter.or_else(former_voter) else { return };
+    let message = format!("no voter of {name} stays, so the new ones would start without the data of {}", old.id);
+    let mut help =
+        "move one voter at a time: declare a new one beside the old ones and apply, then take an old one out"
+            .to_owned();
+    if removed_voter.is_some() && voters.iter().any(|facts| facts.id().host == old.id.host) {
+        help = format!("if the role was only renamed, declare it as `{}` again; otherwise {help}", as_declared(old));
     }
+    safety.refuse(Refusal::MEMBERSHIP, message, &help);
+}
+
+/// Whether an instance has data, and a generation in which it votes that is not the declared one.
+fn has_voted(facts: &Facts<'_>) -> bool {
+    let about = facts.observed.and_then(|observed| About::parse(observed.about.as_deref()?));
+    is_member(facts) && about.is_some_and(|about| about.votes)
+}
+
+/// The role of an instance as in `cluster.kdl`: `opensearch "hot"`.
+fn as_declared(instance: &Instance) -> String {
+    let (role, module) = (instance.id.role.as_str(), instance.module.name.as_str());
+    role.strip_prefix(&format!("{module}-")).map_or_else(|| role.to_owned(), |label| format!("{module} \"{label}\""))
 }
 
 /// Whether the host of an instance was observed, and has neither a process nor data of it.

@@ -60,7 +60,8 @@ pub fn with_included(text: &str, text_of: impl Fn(&str) -> String) -> String {
         let Some(file) = in_quotes('"').or_else(|| in_quotes('\'')) else { continue };
         let (before, included) = (&text[done..tag.start - "{%".len()], text_of(file));
         made.push_str(if statement.starts_with('-') { before.trim_end() } else { before });
-        let lines = included.strip_suffix('\n').unwrap_or(&included);
+        let included = included.trim_start_matches('\u{feff}');
+        let lines = included.strip_suffix('\n').unwrap_or(included);
         made.push_str(lines.strip_suffix('\r').unwrap_or(lines));
         done = if statement.ends_with('-') { text.len() - text[tag.end..].trim_start().len() } else { tag.end };
     }
@@ -184,8 +185,9 @@ fn tags(text: &str) -> Vec<Range<usize>> {
             }
         };
         at = (inside + Tag::read(&text[inside..], close).len).min(text.len());
-        if text[inside..at].trim_matches(['-', '+', '%', '}', ' ']) == "raw" {
-            at = text[at..].find("endraw").map_or(text.len(), |end| at + end);
+        if text[inside..at].trim_matches(['-', '+', '%', '}']).trim() == "raw" {
+            let is_in_tag = |end: &usize| text[..*end].trim_end().trim_end_matches(['-', '+']).ends_with("{%");
+            at = text[at..].match_indices("endraw").map(|(end, _)| at + end).find(is_in_tag).unwrap_or(text.len());
             continue;
         }
         found.push(inside..at);
@@ -285,9 +287,9 @@ mod tests {
 
     #[test]
     fn an_include_stands_for_the_lines_of_its_file() {
-        let whole = |text| with_included(text, |file| format!("<{file}>\n"));
+        let whole = |text| with_included(text, |file| format!("\u{feff}<{file}>\n"));
         assert_eq!(whole("a\n{% include \"b.yml\" %}\nc {%- include 'd' -%} e"), "a\n<b.yml>\nc<d>e");
-        let others = "{% raw %}{% include 'a' %}{% endraw %}{# {% include 'a' %} #}{% include 'a' ~ 'b' %}";
+        let others = "{%\traw %}endraw {% include 'a' %}{% endraw %}{# {% include 'a' %} #}{% include 'a' ~ 'b' %}";
         assert_eq!(whole(others), others);
     }
 

@@ -73,7 +73,7 @@ pub(super) fn read_module<'a>(top: &Node<'a>, source: ModuleSource<'a>) -> Optio
     let visibility = Visibility::read(&node, &source.paths);
     scope.add_lets(named_expression().many().read(&node, &()).unwrap_or_default(), visibility);
     let mut module = MODULE.read(&node, &scope)?;
-    module.templates = checked_templates(&module, source.templates, &scope);
+    module.templates = checked_templates(&module, &source.templates, &scope);
     if let Some(drain) = &mut module.drain {
         drain.older.move_into(&mut module.members);
     }

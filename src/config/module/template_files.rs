@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 /// Checks the template files that the module uses, and replaces the names of expressions in them.
 pub(super) fn checked_templates(
     module: &Module,
-    templates: IndexMap<String, Template>,
+    templates: &IndexMap<String, Template>,
     scope: &Scope,
 ) -> IndexMap<String, Template> {
     let of_tools = module.tools.values().flat_map(|tool| tool.files.values());
@@ -33,7 +33,7 @@ pub(super) fn checked_templates(
     for (name, more) in used {
         if let Some(Template(written)) = templates.get(name) {
             let Template(own) = scope.template_file(name, written.clone(), more);
-            let included = |file: &str| included(name, file, &templates, more, scope);
+            let included = |file: &str| included(name, file, templates, more, scope);
             let whole = expr::with_included(&own.value, included);
             checked[name] = Template(if whole == own.value { own } else { placeless(whole, written, true) });
         }

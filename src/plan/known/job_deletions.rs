@@ -78,14 +78,20 @@ fn has_only_new_data(known: &Known<'_>, job: &DesiredJob, is_second_try: bool) -
     let works_on_all = !platform.declared.values().any(is_needed);
     let works_on = |instance: &Instance| works_on_all || is_needed(instance);
     let is_new = |facts: &Facts<'_>| {
-        // The content of a declared log folder is not observed.
-        let may_have_logs = works_on_all && facts.declared.disks.log.is_some();
-        let is_known = facts.state != InstanceState::Unseen && facts.declared.adopts.is_none() && !may_have_logs;
-        is_known && if has_run(facts) { is_second_try } else { !facts.observed.is_some_and(|seen| seen.has_data) }
+        let has_old_files =
+            facts.observed.is_some_and(|seen| seen.has_data) || works_on_all && may_have_logs(known, facts);
+        let is_known = facts.state != InstanceState::Unseen && facts.declared.adopts.is_none();
+        is_known && if has_run(facts) { is_second_try } else { !has_old_files }
     };
     !platform.external.values().any(|external| is_needed(&external.instance))
         && !platform.removed.values().any(works_on)
         && known.instances.values().filter(|facts| works_on(facts.declared)).all(is_new)
+}
+
+/// Whether an instance has a declared log folder that is not known to be empty.
+fn may_have_logs(known: &Known<'_>, facts: &Facts<'_>) -> bool {
+    let disk = |folder: &String| known.input.inventory.hosts.get(&facts.id().host)?.seen()?.facts.disks.get(folder);
+    facts.declared.disks.log.as_ref().is_some_and(|folder| disk(folder).is_none_or(|disk| disk.holds))
 }
 
 /// Whether the first run has failed before a scheduler worked, less than a day ago.
@@ -97,9 +103,11 @@ fn is_second_try(known: &Known<'_>, schedulers: &[&Facts<'_>]) -> bool {
         |record: &&DescriptionRecord| a_day_ago.as_ref().is_some_and(|then| record.at.replace('T', " ") > *then);
     let first = inventory.last_applied().filter(|record| record.number == 1).filter(is_recent);
     let has_worked = |seen: &InstanceObservation| seen.current.is_some() && (!seen.on_trial || seen.previous.is_some());
-    // A run writes all files before its first start. If it has left the scheduler out, its plan could not warn.
+    // A run writes all files before its first start. Without the declared ones, its plan did not have these jobs.
     let is_unfinished = |facts: &&Facts<'_>| {
-        facts.observed.is_some_and(|seen| !seen.generations.is_empty() && !has_worked(seen))
+        facts
+            .observed
+            .is_some_and(|seen| seen.generations.contains(&facts.declared.content_generation) && !has_worked(seen))
             && first.is_some_and(|record| record.lists(facts.id(), &facts.declared.service))
     };
     // The count of descriptions begins again on an older platform whose hosts carried none.

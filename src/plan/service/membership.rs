@@ -64,8 +64,11 @@ fn has_voted(facts: &Facts<'_>) -> bool {
 
 /// The role of an instance as in `cluster.kdl`: `opensearch "hot"`.
 fn as_declared(instance: &Instance) -> String {
-    let (role, module) = (instance.id.role.as_str(), instance.module.name.as_str());
-    role.strip_prefix(&format!("{module}-")).map_or_else(|| role.to_owned(), |label| format!("{module} \"{label}\""))
+    let module = &instance.module;
+    // With `continues`, the names on hosts begin with that of the other module.
+    let mut prefixes = std::iter::once(&module.name).chain(&module.continues);
+    let label = prefixes.find_map(|prefix| instance.id.role.as_str().strip_prefix(&format!("{prefix}-")));
+    label.map_or_else(|| module.name.to_string(), |label| format!("{} \"{label}\"", module.name))
 }
 
 /// Whether the host of an instance was observed, and has neither a process nor data of it.

@@ -58,5 +58,8 @@ fn includes_are_read_and_other_files_are_compared_by_content() {
 fn other_files_are_named_as_the_clusters_file_names_them() {
     let paths = ["sites/prod/cluster.kdl", "sites/prod/ca.pem", "sites/ca.pem", "ca.pem", "sites/prod2/ca.pem"];
     let outline = Outline::read(&paths.map(|path| (path.to_owned(), Vec::new())).into(), paths[0]).expect("KDL");
-    assert_eq!(Vec::from_iter(outline.other_files.keys()), ["../../ca.pem", "../ca.pem", "../prod2/ca.pem", "ca.pem"]);
+    assert_eq!(
+        outline.other_files.keys().collect::<Vec<_>>(),
+        ["../../ca.pem", "../ca.pem", "../prod2/ca.pem", "ca.pem"]
+    );
 }

@@ -198,6 +198,12 @@ fn the_second_try_of_a_first_install_deletes_nothing_and_calls_no_run_lost() {
         }
         assert!(logs.plan_text(&inventory, Detail::Full).contains("deletes the indices"));
 
+        // The first plan did not have this limit.
+        logs.declare(&edited(FILE, "\"30d\"", "\"7d\""));
+        inventory = logs.observe().await;
+        assert!(logs.plan_text(&inventory, Detail::Full).contains("deletes the indices"));
+        logs.declare(FILE);
+
         // After days of this state the indices may be old enough.
         tokio::time::sleep(std::time::Duration::from_hours(48)).await;
         inventory = logs.observe().await;
@@ -249,11 +255,14 @@ fn a_job_without_a_declared_service_may_delete_what_any_instance_has() {
     paused(async {
         let cleaner = "roles {\ncleaner on=\"node1\" { schedule \"clean\" every=\"1d\"; }";
         let file = edited(FILE, "roles {", cleaner);
-        let with_log_folder = edited(&file, "acls \"strict\"", "acls \"strict\"; log \"/var/log/kafka\"");
-        for (file, may_have_logs) in [(file, false), (with_log_folder, true)] {
-            let mut logs = LogPlatform::new(&file);
-            let inventory = logs.observe().await;
-            assert_eq!(logs.plan_text(&inventory, Detail::Full).contains("deletes old logs"), may_have_logs);
+        let mut logs = LogPlatform::new(&edited(&file, "acls \"strict\"", "acls \"strict\"; log \"/var/log/kafka\""));
+        let mut inventory = logs.observe().await;
+        for holds in [false, true] {
+            for host in inventory.hosts.values_mut() {
+                let Observation::Seen(host) = host else { panic!("an observed host") };
+                host.facts.disks.entry("/var/log/kafka".to_owned()).or_default().holds = holds;
+            }
+            assert_eq!(logs.plan_text(&inventory, Detail::Full).contains("deletes old logs"), holds);
         }
 
         let mut logs = LogPlatform::new(FILE);

@@ -78,20 +78,26 @@ fn has_only_new_data(known: &Known<'_>, job: &DesiredJob, is_second_try: bool) -
     let works_on_all = !platform.declared.values().any(is_needed);
     let works_on = |instance: &Instance| works_on_all || is_needed(instance);
     let is_new = |facts: &Facts<'_>| {
-        let has_old_files =
-            facts.observed.is_some_and(|seen| seen.has_data) || works_on_all && may_have_logs(known, facts);
+        // The data of an instance that has worked may be on a disk that is away.
+        let is_empty =
+            facts.running().is_none() && !facts.observed.is_some_and(|seen| seen.has_data || has_worked(seen));
         let is_known = facts.state != InstanceState::Unseen && facts.declared.adopts.is_none();
-        is_known && if has_run(facts) { is_second_try } else { !has_old_files }
+        is_known && !gets_found_data(known, facts) && (is_empty || is_second_try && has_run(facts))
     };
     !platform.external.values().any(|external| is_needed(&external.instance))
         && !platform.removed.values().any(works_on)
         && known.instances.values().filter(|facts| works_on(facts.declared)).all(is_new)
 }
 
-/// Whether an instance has a declared log folder that is not known to be empty.
-fn may_have_logs(known: &Known<'_>, facts: &Facts<'_>) -> bool {
+/// Whether an instance has ever been healthy.
+fn has_worked(seen: &InstanceObservation) -> bool {
+    seen.current.is_some() && (!seen.on_trial || seen.previous.is_some())
+}
+
+/// Whether an instance gets a data folder that has content, and that its current generation does not use.
+fn gets_found_data(known: &Known<'_>, facts: &Facts<'_>) -> bool {
     let disk = |folder: &String| known.input.inventory.hosts.get(&facts.id().host)?.seen()?.facts.disks.get(folder);
-    facts.declared.disks.log.as_ref().is_some_and(|folder| disk(folder).is_none_or(|disk| disk.holds))
+    facts.declared.disks.data.iter().filter_map(disk).any(|disk| disk.holds && disk.new)
 }
 
 /// Whether the first run has failed before a scheduler worked, less than a day ago.
@@ -102,7 +108,6 @@ fn is_second_try(known: &Known<'_>, schedulers: &[&Facts<'_>]) -> bool {
     let is_recent =
         |record: &&DescriptionRecord| a_day_ago.as_ref().is_some_and(|then| record.at.replace('T', " ") > *then);
     let first = inventory.last_applied().filter(|record| record.number == 1).filter(is_recent);
-    let has_worked = |seen: &InstanceObservation| seen.current.is_some() && (!seen.on_trial || seen.previous.is_some());
     // A run writes all files before its first start. Without the declared ones, its plan did not have these jobs.
     let is_unfinished = |facts: &&Facts<'_>| {
         facts

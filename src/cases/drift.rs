@@ -6,7 +6,7 @@ use crate::desired::Platform;
 use crate::diff::Change;
 use crate::host::Services as _;
 use crate::inventory::{Inventory, Observation, SupervisorObservation};
-use crate::model::{ExpectedText, Module};
+use crate::model::{ExpectedText, Module, Name};
 use crate::plan::{self, Plan, PlanInput, PlanOptions, StepKind};
 use crate::probe::{GivenAnswers, Prober, observe_services_once};
 use crate::render::{self, DiffStyle, TextOptions};
@@ -36,10 +36,11 @@ impl CaseDrift<'_> {
         for (name, read) in observe_services_once(self.platform, &inventory.hosts, self.prober).await {
             let observed = inventory.services.entry(name.clone()).or_default();
             (observed.settings, observed.own) = (read.settings, read.own);
-            // A rule of `consequences` decides itself what follows without its answer.
-            let rules = self.platform.services.get(&name).map_or(&[][..], |service| &service.module.consequences);
+            let Some(service) = self.platform.services.get(&name) else { continue };
             for answers in std::iter::once(&mut observed.settings).chain(observed.own.values_mut()) {
-                answers.retain(|setting, value| value.is_ok() || rules.iter().any(|rule| rule.answer == *setting));
+                answers.retain(|setting, value| {
+                    value.as_ref().err().is_none_or(|why| counts(&service.module, setting, why))
+                });
             }
             observed.faults = read.faults.into_iter().filter(|(_, says)| says.is_ok()).collect();
         }
@@ -79,4 +80,11 @@ impl CaseDrift<'_> {
             }
         }
     }
+}
+
+/// Whether a failed read goes into the plan. A rule of `consequences` decides itself what follows without its answer. A
+/// resource fails only by an answer of the case.
+fn counts(module: &Module, setting: &Name, failure: &str) -> bool {
+    let is_resource = module.settings.get(setting).is_some_and(|setting| setting.entries.is_some());
+    module.consequences.iter().any(|rule| rule.answer == *setting) || is_resource && !GivenAnswers::is_missing(failure)
 }

@@ -50,6 +50,7 @@ mod process_definition;
 mod refusals;
 mod render;
 mod replaced_params;
+mod resources;
 mod scheduled;
 mod software;
 mod supervisor;

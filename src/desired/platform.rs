@@ -16,7 +16,7 @@ use super::scheduled::{ScheduledJobs, with_software};
 use super::used_services::UsedNames;
 use super::{
     Acceptance, DesiredFile, DesiredProcess, DesiredService, Inputs, Instance, Platform, adoption, files, generations,
-    host_logs, host_requirements, hosts, jobs, limits, metrics_files, overruled_keys, systemd, tls_names,
+    host_logs, host_requirements, hosts, jobs, limits, metrics_files, overruled_keys, resources, systemd, tls_names,
 };
 use crate::diag::{Code, Diag, Diagnostics};
 use crate::expr::{Context, Memo, SharedValue, Watched};
@@ -42,6 +42,9 @@ pub(super) fn render(
     let scheduled = ScheduledJobs::of(&jobs);
     let (mut instances, objections) = instances(cluster, &drafts, &neighbours, &scheduled, secrets, mistakes);
     let mut services = services(&drafts, mistakes);
+    for service in services.values() {
+        resources::check_agreement(service, &instances, &drafts, mistakes);
+    }
     limits::set(cluster, &mut instances, &mut services);
     let hosts = hosts::all(declaration, &drafts, mistakes);
     let clients = client_groups(declaration, &drafts, &neighbours, &scheduled, mistakes);

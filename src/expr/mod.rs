@@ -12,6 +12,7 @@ mod engine;
 mod error;
 mod few_names;
 mod functions;
+mod included;
 mod named;
 mod pieces;
 mod row_index;
@@ -26,6 +27,7 @@ mod table_tests;
 mod tests;
 mod text_filters;
 mod unknown;
+mod variables;
 mod watch;
 
 pub use bounded::MAX_OUTPUT;
@@ -33,9 +35,11 @@ pub use data::RowShape;
 pub use engine::{Context, SharedValue};
 pub use error::{ExprError, ExprErrorKind};
 pub use functions::{loopback, url_host};
-pub use named::{NamedExpression, attribute_paths, on_one_line, with_included, with_named};
+pub use included::with_included;
+pub use named::{NamedExpression, on_one_line, with_named};
 pub use pieces::RenderedPiece;
 pub use secret_filters::names_of_secrets;
+pub use variables::{attribute_paths, own_variables};
 pub use watch::{Memo, ReadMark, Watched};
 
 use serde_json::Value;

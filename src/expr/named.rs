@@ -1,9 +1,9 @@
-//! Replaces the names of expressions and of included files in a text by what they stand for.
+//! Replaces the names of expressions in a text by what they stand for.
 
 use super::each_row;
-use super::scan::{MAX_TEXT, Tag};
+use super::scan::MAX_TEXT;
+use super::variables::{all_variables, string};
 use std::collections::BTreeSet;
-use std::ops::Range;
 
 /// An expression that a name stands for.
 #[derive(Debug, Clone, Copy)]
@@ -48,24 +48,6 @@ pub fn with_named(text: &str, template: bool, find: FindNamed<'_, '_>) -> Result
         }
     }
     Ok(made + &text[done..])
-}
-
-/// Replaces each `{% include "FILE" %}` of a template by the text of that file, without its last line break.
-pub fn with_included(text: &str, text_of: impl Fn(&str) -> String) -> String {
-    let (mut made, mut done) = (String::with_capacity(text.len()), 0);
-    for tag in tags(text) {
-        let Some(statement) = text[tag.clone()].strip_suffix("%}") else { continue };
-        let argument = statement.trim_matches('-').trim().strip_prefix("include").map(str::trim_start);
-        let in_quotes = |quote| argument?.strip_prefix(quote)?.strip_suffix(quote).filter(|file| !file.contains(quote));
-        let Some(file) = in_quotes('"').or_else(|| in_quotes('\'')) else { continue };
-        let (before, included) = (&text[done..tag.start - "{%".len()], text_of(file));
-        made.push_str(if statement.starts_with('-') { before.trim_end() } else { before });
-        let included = included.trim_start_matches('\u{feff}');
-        let lines = included.strip_suffix('\n').unwrap_or(included);
-        made.push_str(lines.strip_suffix('\r').unwrap_or(lines));
-        done = if statement.ends_with('-') { text.len() - text[tag.end..].trim_start().len() } else { tag.end };
-    }
-    made + &text[done..]
 }
 
 /// An expression with these arguments in place of its parameters.
@@ -114,36 +96,6 @@ fn for_each_row(parameter: &str, named: NamedExpression<'_>) -> String {
     format!("{}('{parameter}', {}, {{{}}})", each_row::FUNCTION, serde_json::Value::from(named.text), names.join(", "))
 }
 
-/// The variables of a text, each followed by its attributes: `a.b[0].c` has the places of `a`, `b` and `c`.
-pub fn attribute_paths(text: &str, template: bool) -> Vec<Vec<Range<usize>>> {
-    let path = |variable: Range<usize>| {
-        let (mut at, mut path) = (variable.end, vec![variable]);
-        loop {
-            let rest = &text[at..];
-            let index = rest.strip_prefix('[').map(|index| index.trim_start_matches(|c: char| c.is_ascii_digit()));
-            if let Some(after) = index.and_then(|index| index.strip_prefix(']')) {
-                at = text.len() - after.len();
-            } else if let Some(attribute) = rest.strip_prefix('.') {
-                path.push(at + 1..at + 1 + word_length(attribute));
-                at += 1 + word_length(attribute);
-            } else {
-                return path;
-            }
-        }
-    };
-    all_variables(text, template).into_iter().map(path).collect()
-}
-
-fn all_variables(text: &str, template: bool) -> Vec<Range<usize>> {
-    let whole = 0..text.len();
-    let code = if template { tags(text) } else { vec![whole] };
-    code.into_iter().flat_map(|code| variables(text, code)).collect()
-}
-
-fn word_length(text: &str) -> usize {
-    text.find(|c: char| !c.is_alphanumeric() && c != '_').unwrap_or(text.len())
-}
-
 /// Puts an expression on one line. Outside of strings, white space becomes one blank. Directly inside brackets it is
 /// removed.
 pub fn on_one_line(expression: &str) -> String {
@@ -167,77 +119,9 @@ pub fn on_one_line(expression: &str) -> String {
     line
 }
 
-/// The insides of a template's tags, without those in comments and `raw` blocks.
-fn tags(text: &str) -> Vec<Range<usize>> {
-    let (mut found, mut at) = (Vec::new(), 0);
-    while let Some(open) = text[at..].find('{').map(|open| at + open) {
-        let inside = open + 2;
-        let close: &[u8] = match text.as_bytes().get(open + 1) {
-            Some(b'{') => b"}}",
-            Some(b'%') => b"%}",
-            Some(b'#') => {
-                at = text[inside..].find("#}").map_or(text.len(), |end| inside + end + 2);
-                continue;
-            }
-            _ => {
-                at = open + 1;
-                continue;
-            }
-        };
-        at = (inside + Tag::read(&text[inside..], close).len).min(text.len());
-        if text[inside..at].trim_matches(['-', '+', '%', '}']).trim() == "raw" {
-            let is_in_tag = |end: &usize| text[..*end].trim_end().trim_end_matches(['-', '+']).ends_with("{%");
-            at = text[at..].match_indices("endraw").map(|(end, _)| at + end).find(is_in_tag).unwrap_or(text.len());
-            continue;
-        }
-        found.push(inside..at);
-    }
-    found
-}
-
-/// The words that can be variables: not attributes, filters, tests, names of arguments or parts of a string.
-fn variables(text: &str, code: Range<usize>) -> Vec<Range<usize>> {
-    let (mut found, mut at, mut sign, mut test) = (Vec::new(), code.start, ' ', false);
-    while let Some(c) = text[at..code.end].chars().next() {
-        if matches!(c, '\'' | '"') {
-            at += string(&text[at..code.end], c);
-            (sign, test) = (c, false);
-        } else if c.is_alphanumeric() || c == '_' {
-            let rest = &text[at..code.end];
-            let len = word_length(rest);
-            let (word, rest) = (&rest[..len], rest[len..].trim_start());
-            let assigned = rest.starts_with('=') && !rest.starts_with("==");
-            if !matches!(sign, '.' | '|') && !test && !assigned && !c.is_numeric() {
-                found.push(at..at + len);
-            }
-            test = word == "is" || test && word == "not";
-            at += len;
-            sign = ' ';
-        } else {
-            if !c.is_whitespace() {
-                (sign, test) = (c, false);
-            }
-            at += c.len_utf8();
-        }
-    }
-    found
-}
-
-/// The length of a string with its quotes.
-fn string(text: &str, quote: char) -> usize {
-    let mut escaped = false;
-    for (at, c) in text.char_indices().skip(1) {
-        if c == quote && !escaped {
-            return at + 1;
-        }
-        escaped = c == '\\' && !escaped;
-    }
-    text.len()
-}
-
 #[cfg(test)]
 mod tests {
-    use super::{NamedExpression, on_one_line, with_included, with_named};
+    use super::{NamedExpression, on_one_line, with_named};
     use std::collections::BTreeSet;
 
     fn replaced(text: &str, template: bool) -> Result<String, String> {
@@ -283,14 +167,6 @@ mod tests {
             "rows {{ rows | length }}{# {{ rows }} #}{% raw %}{{ rows }}{% endraw %}{% for r in rows %}{% endfor %}";
         let want = "rows {{ (body | list) | length }}{# {{ rows }} #}{% raw %}{{ rows }}{% endraw %}{% for r in (body | list) %}{% endfor %}";
         assert_eq!(named(text, true), want);
-    }
-
-    #[test]
-    fn an_include_stands_for_the_lines_of_its_file() {
-        let whole = |text| with_included(text, |file| format!("\u{feff}<{file}>\n"));
-        assert_eq!(whole("a\n{% include \"b.yml\" %}\nc {%- include 'd' -%} e"), "a\n<b.yml>\nc<d>e");
-        let others = "{%\traw %}endraw {% include 'a' %}{% endraw %}{# {% include 'a' %} #}{% include 'a' ~ 'b' %}";
-        assert_eq!(whole(others), others);
     }
 
     #[test]

@@ -10,6 +10,9 @@ use crate::model::{AnswerContent, CaseAnswer, InstanceId, Parse, Probe};
 use std::cmp::Reverse;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+/// How the message begins for a request that a case does not answer.
+const NO_ANSWER: &str = "the case has no";
+
 /// Answers probes as a case describes it, and records what was asked.
 #[derive(Debug)]
 pub struct GivenAnswers {
@@ -46,6 +49,11 @@ impl GivenAnswers {
     /// Whether an instance refuses connections.
     pub fn is_down(&self, instance: &InstanceId) -> bool {
         self.down.iter().any(|name| is_named(instance, name))
+    }
+
+    /// Whether a probe has failed with this message because the case has no answer for it.
+    pub fn is_missing(failure: &str) -> bool {
+        failure.contains(NO_ANSWER)
     }
 
     /// What happened since the last call.
@@ -105,8 +113,8 @@ impl GivenAnswers {
                 let answer = Answer { status, headers: is_http.then(|| headers.collect()), ..Answer::default() };
                 Ok(answer.read(text.as_bytes(), parse, is_http))
             }
-            (_, ProbeRequest::Kafka { .. }) => Err("the case has no `metadata`".to_owned()),
-            _ => Err(format!("the case has no `answer` to `{}`", in_full.trim_end())),
+            (_, ProbeRequest::Kafka { .. }) => Err(format!("{NO_ANSWER} `metadata`")),
+            _ => Err(format!("{NO_ANSWER} `answer` to `{}`", in_full.trim_end())),
         }
     }
 

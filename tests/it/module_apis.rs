@@ -135,3 +135,31 @@ fn no_voter_joins_while_one_that_has_lost_its_data_stays_down() {
     let found = refusals(&["node2", "node4"]);
     assert!(found.iter().any(|message| message.contains("while etcd@node2 is not up")), "{found:?}");
 }
+
+#[test]
+fn roles_of_one_service_must_want_the_same_entries() {
+    let roles =
+        r#"roles { mailer "one" on="node1" { queue "a"; }; mailer "two" on="node2" { port 8001; queue "b"; } }"#;
+    let refused = format!(r#"case "it" {{ {roles}; refused "one@node1 and two@node2 differ in the entry `a`"; }}"#);
+    assert_passes("mailer", &module_of_guide("mailer").replace(" shared=#true", ""), &refused);
+
+    let shared = format!(
+        r##"case "it" {{
+            {roles}
+            answer "GET /queues" #"{{"b": {{"size": 100, "owner": "es_cluster"}}}}"#
+            answer "/queues/"
+            drift {{ has "POST /queues/a"; lacks "DELETE"; }}
+        }}"##
+    );
+    assert_passes("mailer", &module_of_guide("mailer"), &shared);
+}
+
+#[test]
+fn the_plan_of_a_case_knows_that_entries_could_not_be_read() {
+    let case = r#"case "it" {
+        roles { mailer on="node1" { queue "a"; } }
+        answer "GET /queues" "{}" status=500
+        drift { has "500"; lacks "nothing to do"; }
+    }"#;
+    assert_passes("mailer", &module_of_guide("mailer"), case);
+}

@@ -130,3 +130,27 @@ fn a_template_includes_the_lines_of_another_one_with_its_names() {
         assert!(did.code == 1 && did.stderr.contains(says) && did.stderr.contains(place), "{did:?}");
     }
 }
+
+#[test]
+fn the_variables_of_a_template_do_not_change_what_a_let_means() {
+    let module = r#"module "names" {
+        doc "A service."
+        let own-name "host.name"
+        let "is-other(node)" "node.host != host.name"
+        let ids "service.instances | map(attribute='ordinal') | list"
+        files {
+            "loop" content="{% for host in service.instances %}{{ own_name }}>{{ host.host }} {% endfor %}"
+            "filter" content="{% set host = 1 %}{{ service.instances | where(is_other) | map(attribute='host') | join }}"
+            "hidden" content="{{ ids | join }}/{% set ids = ids | reverse %}{{ ids | join }}"
+        }
+        process { command "/bin/true"; }
+    }"#;
+    let case = r#"case "it" {
+        roles { names on="node[1-2]"; }
+        file "loop" { has "node1>node1 node1>node2"; }
+        file "filter" { has "node2"; lacks "node1"; }
+        file "hidden" { has "12/21"; }
+    }"#;
+    let did = esplan(with_module("names", module, case).path(), &["modules", "test", "names"]);
+    assert!(did.stdout.ends_with("1 passed, 0 failed\n"), "{did:?}");
+}

@@ -10,7 +10,7 @@ use tempfile::TempDir;
 
 const FIRST_RELEASE: &str = "91ecdca";
 pub(crate) const SECOND_RELEASE: &str = "6d1ddb75";
-const THIRD_RELEASE: &str = "0e9b5a0a";
+pub(crate) const THIRD_RELEASE: &str = "0e9b5a0a";
 
 /// The modules of a release, and its test of what they render.
 pub(crate) fn release(commit: &str) -> TempDir {

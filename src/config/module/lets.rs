@@ -2,6 +2,7 @@
 //!
 //! A name means the `let` that its file sees, see `visibility.rs`. When the module is read, each use is compiled into the text
 //! around it. So no other stage knows of `let`, and `a and NAME` does not evaluate the named expression if `a` is false.
+//! The variables of a template never change what a `let` means: see [`written_into_template`].
 
 use super::visibility::{LetId, Visibility};
 use crate::config::read::Cx;
@@ -10,7 +11,7 @@ use crate::expr::{self, NamedExpression};
 use crate::primitives::ModuleName;
 use indexmap::IndexMap;
 use std::cell::Cell;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The name that stands for the module's own name.
 const MODULE: &str = "module";
@@ -25,7 +26,7 @@ pub(super) struct Lets {
 }
 
 /// One named expression.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(super) struct Let {
     pub(super) name: Spanned<String>,
     pub(super) parameters: Vec<String>,
@@ -34,6 +35,19 @@ pub(super) struct Let {
     /// The names that it needs in its context.
     pub(super) needs: BTreeSet<String>,
     pub(super) used: Cell<bool>,
+}
+
+impl Let {
+    /// The same with other names for some of the variables that it needs.
+    fn with_renamed(&self, new_names: &BTreeMap<&str, String>) -> Result<Self, String> {
+        let new_name = |name: &str| {
+            let (text, needs) = (new_names.get(name)?, const { &BTreeSet::new() });
+            Some(NamedExpression { text, parameters: &[], needs, stands_alone: true })
+        };
+        let expression = self.expression.as_ref().map(|text| expr::with_named(text, false, &new_name)).transpose()?;
+        let needs = self.needs.iter().map(|need| new_names.get(need.as_str()).unwrap_or(need).clone()).collect();
+        Ok(Self { expression, needs, ..self.clone() })
+    }
 }
 
 /// The names in a text, and those that its context has.
@@ -131,7 +145,9 @@ impl Lets {
                 return text;
             }
         }
-        let made = match written_out(&text.value, &named, template) {
+        let made =
+            if template { written_into_template(&text.value, &named) } else { written_out(&text.value, &named, false) };
+        let made = match made {
             Ok(made) => made,
             Err(why) => {
                 let diag = Diag::at(Code::BadTemplate, text.span, why).label("a `let` can't be used like this");
@@ -144,7 +160,7 @@ impl Lets {
             Ok(found) if found.iter().map(String::as_str).eq(want.iter().copied()) => {
                 return placeless(made, &text, template);
             }
-            Ok(_) => "the template sets a variable whose name a `let` has or uses".to_owned(),
+            Ok(_) => "the template sets a variable with the name of a function".to_owned(),
             Err(error) => format!("with the expressions of `let` in it: {error}"),
         };
         let diag = Diag::at(Code::BadTemplate, text.span, wrong).label("the names of `let` can't be replaced here");
@@ -165,6 +181,28 @@ pub(super) fn placeless(mut value: String, text: &Spanned<String>, template: boo
         value.push_str(if template { "{##}" } else { " " });
     }
     Spanned::new(value, span)
+}
+
+/// A template's own variable may have the name of a `let`, or of a variable that a `let` needs. The template then begins with
+/// a `set` for that name: the `let` becomes a variable that can be hidden, and a needed variable gets a second name that can't.
+fn written_into_template(template: &str, named: &[&Let]) -> Result<String, String> {
+    let own = expr::own_variables(template);
+    let (mut first_statements, mut in_place) = (BTreeSet::new(), Vec::new());
+    for one in named {
+        if let Some(expression) =
+            one.expression.as_ref().filter(|_| one.parameters.is_empty() && own.contains(one.name.as_str()))
+        {
+            first_statements.insert(format!("{{% set {} = {expression} %}}", one.name.value));
+            continue;
+        }
+        let hidden = one.needs.iter().filter(|need| own.contains(need.as_str()));
+        let second_names: BTreeMap<&str, String> =
+            hidden.map(|need| (need.as_str(), format!("outer__{need}"))).collect();
+        first_statements.extend(second_names.iter().map(|(name, second)| format!("{{% set {second} = {name} %}}")));
+        in_place.push(one.with_renamed(&second_names)?);
+    }
+    let body = written_out(template, &in_place.iter().collect::<Vec<_>>(), true)?;
+    Ok(first_statements.into_iter().chain([body]).collect())
 }
 
 fn written_out(text: &str, named: &[&Let], template: bool) -> Result<String, String> {

@@ -81,8 +81,10 @@ fn has_only_new_data(known: &Known<'_>, job: &DesiredJob, is_second_try: bool) -
         // The data of an instance that has worked may be on a disk that is away.
         let is_empty =
             facts.running().is_none() && !facts.observed.is_some_and(|seen| seen.has_data || has_worked(seen));
-        let is_known = facts.state != InstanceState::Unseen && facts.declared.adopts.is_none();
-        is_known && !gets_found_data(known, facts) && (is_empty || is_second_try && has_run(facts))
+        let is_from_first_try = is_second_try && has_run(facts);
+        let is_unknown = facts.state == InstanceState::Unseen;
+        let inherits_data = facts.declared.adopts.is_some() || gets_found_data(known, facts);
+        !is_unknown && !inherits_data && (is_empty || is_from_first_try)
     };
     !platform.external.values().any(|external| is_needed(&external.instance))
         && !platform.removed.values().any(works_on)

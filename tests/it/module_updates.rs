@@ -1,0 +1,89 @@
+//! What `esplan lock --update-modules` restarts on a platform of the last release.
+
+use crate::modules::{SHIPPED, expanded_with};
+use crate::released_modules::{THIRD_RELEASE, release};
+use es_cluster::cases::converged;
+use es_cluster::cli::files::DiskFiles;
+use es_cluster::config::{self, Files, KnownModules, ModuleSearchPath};
+use es_cluster::desired::Platform;
+use es_cluster::diag::Sources;
+use es_cluster::plan::{Action, PlanInput, PlanOptions, plan};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The modules whose files have changed on purpose since the release.
+const RESTARTED: [&str; 2] = ["elastalert", "elastalert-server"];
+
+/// The cluster file of a module's case.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct CaseDeclaration {
+    folder: String,
+    text: String,
+}
+
+impl CaseDeclaration {
+    fn path(&self) -> String {
+        format!("{}/cluster.kdl", self.folder)
+    }
+}
+
+impl Files for CaseDeclaration {
+    /// As in a case, a missing file beside it has a made-up text.
+    fn read(&self, path: &str, limit: u64) -> Result<Vec<u8>, String> {
+        if path == self.path() {
+            return Ok(self.text.clone().into_bytes());
+        }
+        DiskFiles
+            .read(path, limit)
+            .or_else(|why| if path.starts_with(&self.folder) { Ok(b"a file".to_vec()) } else { Err(why) })
+    }
+
+    fn list(&self, folder: &str) -> Result<Vec<String>, String> {
+        DiskFiles.list(folder)
+    }
+}
+
+/// The declarations that the cases of the modules in a folder accept.
+fn declarations(folder: &str, modules: &KnownModules) -> BTreeSet<CaseDeclaration> {
+    let mut found = BTreeSet::new();
+    for name in ModuleSearchPath::from(folder).modules(&DiskFiles).0.keys() {
+        let module = modules.module(&DiskFiles, name).expect(name);
+        let folders: Vec<_> =
+            config::case_folders(&module.files).iter().map(|below| format!("{folder}/{below}")).collect();
+        let (cases, mistakes) =
+            config::load_cases(&DiskFiles, &module.module.name.value, &folders, &mut Sources::new());
+        assert!(mistakes.is_empty(), "{name}: {mistakes:?}");
+        let accepted = cases.into_iter().filter(|case| case.refused.is_empty());
+        found.extend(accepted.map(|case| CaseDeclaration { folder: case.folder, text: case.declaration }));
+    }
+    found
+}
+
+/// The modules of the instances that the plan from one platform to another stops.
+fn stopped_modules(running: &Platform, declared: &Platform) -> Vec<String> {
+    let input = PlanInput { platform: declared, inventory: &converged(running), options: &PlanOptions::default() };
+    let (plan, _) = plan(&input);
+    let stopping = plan.rolls().filter(|(_, roll)| roll.has(|action| matches!(action, Action::Stop { .. })));
+    stopping.map(|(_, roll)| declared.declared[&roll.instance].module.name.to_string()).collect()
+}
+
+#[test]
+#[ignore = "renders and plans the declarations of all cases"]
+fn an_update_restarts_only_the_services_whose_files_have_changed() {
+    let release = release(&std::env::var("TMPREL").unwrap_or(THIRD_RELEASE.into()));
+    let folder = release.path().join("modules").display().to_string();
+    let pinned = KnownModules::read(&DiskFiles, &folder);
+    let (mut compared, mut examples) = (0, BTreeMap::new());
+    for declaration in declarations(&folder, &pinned) {
+        // Some declarations need what their case says about the software.
+        let Ok(running) = expanded_with(&pinned, &declaration, &declaration.path()) else { continue };
+        let updated = expanded_with(&SHIPPED, &declaration, &declaration.path());
+        let updated = updated.unwrap_or_else(|mistakes| panic!("{}\n{mistakes}", declaration.text));
+        for module in stopped_modules(&running, &updated) {
+            examples.entry(module).or_insert_with(|| declaration.text.clone());
+        }
+        compared += 1;
+    }
+    println!("{compared} declarations");
+    assert!(compared > 500, "{compared}");
+    assert_eq!(Vec::from_iter(examples.keys()), RESTARTED, "{examples:#?}");
+}

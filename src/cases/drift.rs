@@ -54,16 +54,21 @@ impl CaseDrift<'_> {
         inventory
     }
 
+    /// The requests of the steps that write settings, and why a resource could not make its request.
     async fn requests(&self, plan: &Plan) -> Vec<String> {
+        let mut lines = Vec::new();
         for step in &plan.steps {
             let StepKind::Repair { service, instance, setting, value } = &step.kind else { continue };
-            // Only the request counts here; `writes` tests what is made of its answer.
-            _ = match instance {
+            let written = match instance {
                 Some(instance) => self.prober.write_own_setting(instance, setting, value).await,
                 None => self.prober.write_setting(service, setting, value).await,
             };
+            lines.extend(self.answers.take_record().requests);
+            // For other settings only the request counts; `writes` tests what is made of its answer.
+            let failure = written.err().filter(|why| is_failed_resource(self.module, setting, why));
+            lines.extend(failure.map(|why| format!("{setting} is not written: {why}")));
         }
-        self.answers.take_record().requests
+        lines
     }
 
     /// Notes the rules of `protect` that have judged a value.
@@ -82,9 +87,12 @@ impl CaseDrift<'_> {
     }
 }
 
-/// Whether a failed read goes into the plan. A rule of `consequences` decides itself what follows without its answer. A
-/// resource fails only by an answer of the case.
+/// Whether a failed read goes into the plan. A rule of `consequences` decides itself what follows without its answer.
 fn counts(module: &Module, setting: &Name, failure: &str) -> bool {
-    let is_resource = module.settings.get(setting).is_some_and(|setting| setting.entries.is_some());
-    module.consequences.iter().any(|rule| rule.answer == *setting) || is_resource && !GivenAnswers::is_missing(failure)
+    module.consequences.iter().any(|rule| rule.answer == *setting) || is_failed_resource(module, setting, failure)
+}
+
+/// Whether a setting stands for a resource, and has failed although the case answers its requests.
+fn is_failed_resource(module: &Module, setting: &Name, failure: &str) -> bool {
+    module.settings.get(setting).is_some_and(|setting| setting.entries.is_some()) && !GivenAnswers::is_missing(failure)
 }

@@ -120,7 +120,7 @@ pub enum EsplanCommand {
     /// Show the parameters, defaults and gates of a module.
     #[command(after_help = examples::EXPLAIN)]
     Explain {
-        /// The module.
+        /// The module; or MODULE.RULE, as a refusal names it, for the file and line of that rule.
         module: String,
     },
     /// Show what an edit of the cluster's file would change; no host is contacted.

@@ -80,12 +80,22 @@ pub(crate) async fn status(
     })
 }
 
-/// `esplan explain MODULE`.
+/// `esplan explain MODULE`, and `esplan explain MODULE.RULE`.
 pub(crate) fn explain(common: &CommonFlags, name: &str, terminal: &Terminal) -> Result<Exit, CliError> {
     let mut sources = Sources::new();
+    let (name, rule) = name.split_once('.').map_or((name, None), |(module, rule)| (module, Some(rule)));
     let (module, mistakes) = config::load_module(&DiskFiles, name, load::module_folders(common)?, &mut sources);
     let module = module.ok_or_else(|| CliError::from_diagnostics(mistakes, &sources))?;
-    terminal.print(&render::explain(&module, &sources, common.verbose > 0));
+    let text = match rule {
+        None => render::explain(&module, &sources, common.verbose > 0),
+        Some(rule) => render::place_of_rule(&module, &sources, rule).ok_or_else(|| {
+            CliError::with_help(
+                format!("{name} has no gate or rule `{rule}`"),
+                format!("`esplan explain {name}` ends with their list"),
+            )
+        })?,
+    };
+    terminal.print(&text);
     Ok(Exit::Done)
 }
 

@@ -43,7 +43,9 @@ impl Files for DiskFiles {
         let mut names = Vec::new();
         for entry in fs::read_dir(folder).map_err(|error| why(&error))? {
             let entry = entry.map_err(|error| why(&error))?;
-            let plain = fs::metadata(entry.path()).is_ok_and(|about| about.is_file());
+            // The listing has the type of each entry, so only a link costs a further call.
+            let leads_to_file = || fs::metadata(entry.path()).is_ok_and(|about| about.is_file());
+            let plain = entry.file_type().is_ok_and(|kind| kind.is_file() || kind.is_symlink() && leads_to_file());
             if let Some(name) = entry.file_name().to_str().filter(|_| plain) {
                 names.push(name.to_owned());
             }

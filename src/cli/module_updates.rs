@@ -71,6 +71,6 @@ fn waiting_updates(pinned: &Module, collects_metrics: bool) -> Vec<WaitingUpdate
 /// Whether the release has another text of a pinned module.
 fn is_changed(loaded: &Loaded, module: &Module) -> bool {
     let files = loaded.module_files.iter().filter(|file| file.module == module.name.value);
-    let mut texts = files.map(|file| (built_in::read(&format!("{}/{}", built_in::FOLDER, file.path)), &file.bytes));
-    texts.any(|(current, pinned)| current.is_some_and(|current| current.ok() != Some(pinned.as_slice())))
+    let mut texts = files.map(|file| (built_in::read(&format!("{}/{}", built_in::FOLDER, file.path)), &*file.bytes));
+    texts.any(|(current, pinned)| current.is_some_and(|current| current.ok() != Some(pinned)))
 }

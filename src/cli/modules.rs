@@ -119,7 +119,7 @@ fn copy(common: &CommonFlags, name: &str, terminal: &Terminal) -> Result<Exit, C
     let folder = common.modules.clone().unwrap_or_else(|| load::beside(&common.file, "modules"));
     let own_file = format!("{name}.kdl");
     // Another module may have brought the same fragment.
-    let is_same = |file: &ModuleFile| std::fs::read(folder.join(&file.path)).is_ok_and(|there| there == file.bytes);
+    let is_same = |file: &ModuleFile| std::fs::read(folder.join(&file.path)).is_ok_and(|there| there == *file.bytes);
     let is_taken = |file: &&ModuleFile| folder.join(&file.path).exists() && (file.path == own_file || !is_same(file));
     if let Some(file) = files.iter().find(is_taken) {
         return Err(CliError::with_help(
@@ -140,10 +140,10 @@ fn copy(common: &CommonFlags, name: &str, terminal: &Terminal) -> Result<Exit, C
 /// The files in the folders of a built-in module's cases. None if the module is another one than that of this release.
 fn built_in_cases(module_files: &[ModuleFile]) -> Vec<ModuleFile> {
     let read = |path: &str| built_in::read(&format!("{}/{path}", built_in::FOLDER))?.ok();
-    let is_of_release = module_files.iter().all(|file| read(&file.path) == Some(&file.bytes));
+    let is_of_release = module_files.iter().all(|file| read(&file.path) == Some(&*file.bytes));
     let Some(first) = module_files.first().filter(|_| is_of_release) else { return Vec::new() };
     let paths = config::case_folders(module_files).into_iter().flat_map(|folder| built_in::paths_below(&folder));
     paths
-        .filter_map(|path| Some(ModuleFile { module: first.module.clone(), bytes: read(&path)?.to_vec(), path }))
+        .filter_map(|path| Some(ModuleFile { module: first.module.clone(), bytes: read(&path)?.into(), path }))
         .collect()
 }

@@ -163,7 +163,7 @@ mod tests {
             ModuleFile {
                 module: ModuleName::new("store").expect("a name"),
                 path: path.to_owned(),
-                bytes: path.as_bytes().to_vec(),
+                bytes: path.as_bytes().into(),
             }
         });
         assert!(write(&file, &pinned).expect("pinned"));

@@ -196,6 +196,9 @@ fn unwritable(file: EscapedFile<'_>, value: &str, cause: Cause) -> Diag {
     Diag::at(Code::Unsupported, file.role, message).help("choose another value: the service would not read this one")
 }
 
+/// Of a quoted line of a template, in characters.
+const LONGEST_LINE: usize = 160;
+
 fn failure(text: &Spanned<String>, error: &ExprError) -> Diag {
     let span = error.range.as_ref().map_or(text.span, |range| inside(text, range.start, range.len()));
     let message = match error.kind {
@@ -209,7 +212,15 @@ fn failure(text: &Spanned<String>, error: &ExprError) -> Diag {
         }
         _ => "`esplan manual module-expressions` lists the names in templates and expressions",
     };
-    Diag::at(Code::RenderFailed, span, message).help(help)
+    let diag = Diag::at(Code::RenderFailed, span, message).help(help);
+    // With its `let`s and includes written out, a template file has other lines than the one that a report would show.
+    let failed_line = error.line.filter(|_| span.len == 0).and_then(|line| text.lines().nth(line.checked_sub(1)?));
+    match failed_line {
+        Some(line) => {
+            diag.label(format!("further on, in: {}", line.trim().chars().take(LONGEST_LINE).collect::<String>()))
+        }
+        None => diag,
+    }
 }
 
 /// The place of a part of a text, or of the whole text if that is quoted with escapes.

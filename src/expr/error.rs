@@ -47,6 +47,9 @@ impl ExprError {
         let kind = kind_of(error);
         let mut message = match (kind, error.detail()) {
             (ExprErrorKind::Limit, _) => "it takes too long, or processes too much data".to_owned(),
+            _ if error.kind() == ErrorKind::TemplateNotFound => {
+                "`include` works only in a template file, with a name in quotes".to_owned()
+            }
             (_, Some(detail)) => detail.to_owned(),
             (_, None) => error.kind().to_string(),
         };

@@ -2,7 +2,7 @@
 
 use super::each_row;
 use super::scan::MAX_TEXT;
-use super::variables::{all_variables, string};
+use super::variables::{all_variables, string, word_length};
 use std::collections::BTreeSet;
 
 /// An expression that a name stands for.
@@ -36,7 +36,9 @@ pub fn with_named(text: &str, template: bool, find: FindNamed<'_, '_>) -> Result
         match (named.parameters, arguments(&text[done..])) {
             ([], _) if named.stands_alone => made.push_str(named.text),
             ([], _) => made.extend(["(", named.text, ")"]),
-            (parameters, Some((arguments, len))) if arguments.len() == parameters.len() => {
+            (parameters, Some((arguments, len)))
+                if arguments.len() == parameters.len() && !arguments.iter().any(|one| is_named_argument(one)) =>
+            {
                 made.extend(["(", &called(named, &arguments, find)?, ")"]);
                 done += len;
             }
@@ -82,6 +84,13 @@ fn arguments(text: &str) -> Option<(Vec<&str>, usize)> {
         at += if matches!(c, '\'' | '"') { string(&text[at..], c) } else { c.len_utf8() };
     }
     None
+}
+
+/// Whether an argument is written as `name=value`.
+fn is_named_argument(argument: &str) -> bool {
+    let argument = argument.trim_start();
+    let after_name = argument[word_length(argument)..].trim_start();
+    after_name.starts_with('=') && !after_name.starts_with("==")
 }
 
 /// Whether a text ends with `where(` or `each(`.
@@ -142,7 +151,7 @@ mod tests {
     fn arguments_take_the_place_of_parameters() {
         assert_eq!(named("times(b + 1, f(a, ',)'))", false), "((b + 1) * (f(a, ',)')).a)");
         assert_eq!(named("times(times(1, 2), rows) + a", false), "((((1) * (2).a)) * ((body | list)).a) + a");
-        for wrong in ["times", "times(1)", "times(1, 2, 3)", "x | where(times)"] {
+        for wrong in ["times", "times(1)", "times(1, 2, 3)", "times(b=1, a=2)", "x | where(times)"] {
             assert_eq!(replaced(wrong, false), Err("`times` is called as times(a, b)".to_owned()), "{wrong}");
         }
     }

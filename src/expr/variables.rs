@@ -31,7 +31,7 @@ pub fn own_variables(template: &str) -> BTreeSet<&str> {
         let statement = template[tag].trim_matches(['-', '+', '%', '}']).trim();
         let (keyword, rest) = statement.split_at(word_length(statement));
         let targets = match keyword {
-            "for" => rest.split_whitespace().take_while(|word| *word != "in").collect(),
+            "for" => rest.split_whitespace().take_while(|word| *word != "in").chain(["loop"]).collect(),
             "set" => rest.split(['=', '|']).take(1).collect(),
             "with" | "macro" | "call" => before_each_default(rest),
             _ => Vec::new(),
@@ -54,7 +54,7 @@ pub(super) fn all_variables(text: &str, template: bool) -> Vec<Range<usize>> {
     code.into_iter().flat_map(|code| variables(text, code)).collect()
 }
 
-fn word_length(text: &str) -> usize {
+pub(super) fn word_length(text: &str) -> usize {
     text.find(|c: char| !c.is_alphanumeric() && c != '_').unwrap_or(text.len())
 }
 
@@ -134,6 +134,6 @@ mod tests {
     fn statements_make_variables() {
         let template = "{%- for (a, b) in x if y %}{% set c, d = z == 1 %}{% set e | upper -%}{% set n.f = 1 %}\
                         {% with g = x, h=y %}{% macro m(i, j=z) %}{% if x %}{{ set }}{# {% set k = 1 %} #}";
-        assert_eq!(Vec::from_iter(own_variables(template)), ["a", "b", "c", "d", "e", "g", "h", "i", "j", "m"]);
+        assert_eq!(Vec::from_iter(own_variables(template)), ["a", "b", "c", "d", "e", "g", "h", "i", "j", "loop", "m"]);
     }
 }

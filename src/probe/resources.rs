@@ -6,7 +6,6 @@ use crate::expr::{Context, ExprError};
 use crate::inventory::printable;
 use crate::model::{EntryState, Expr, Probe, Resource, ResourceEntries, ServiceSetting};
 use serde_json::{Map, Value, json};
-use std::collections::BTreeSet;
 
 /// Longest message, in characters.
 const LONGEST: usize = 700;
@@ -97,16 +96,31 @@ async fn differences(
     let context = result.context.filter(|_| result.verdict.holds()).ok_or_else(|| result.verdict.says.clone())?;
     // The answer is left out: it may have the credentials of others.
     let unreadable = |why: &str| printable(&format!("its entries can't be compared: {why}"), LONGEST);
-    let present = match context.eval(&setting.read.value.0).map_err(|error| unreadable(&error.to_string()))? {
-        Value::Null => return Ok(None),
-        Value::Object(present) => present,
-        _ => return Err(unreadable("`value` of `read` must give a map of them by name")),
+    let present = match context.eval(&setting.read.value.0) {
+        Ok(Value::Null) => return Ok(None),
+        Ok(Value::Object(present)) => present,
+        Ok(rows) => by_name(rows, "`value` of `read`").map_err(|why| unreadable(&why))?,
+        Err(error) => return Err(unreadable(&format!("`value` of `read` fails: {error}"))),
     };
     let compared = match entries {
         ResourceEntries::Declared(resource) => ResourceState { resource, context, present }.declared(),
         ResourceEntries::Undeclared(resource) => ResourceState { resource, context, present }.undeclared(),
     };
     compared.map(Some).map_err(|why| unreadable(&why))
+}
+
+/// A list of entries as a map by their names, in the same order. `node` has given the list.
+fn by_name(list: Value, node: &str) -> Result<Map<String, Value>, String> {
+    let wrong_shape = || format!("{node} must give a list of maps, each with a text as its `name`");
+    let Value::Array(rows) = list else { return Err(wrong_shape()) };
+    let mut entries = Map::new();
+    for row in rows {
+        let name = row.get("name").and_then(Value::as_str).ok_or_else(wrong_shape)?.to_owned();
+        if entries.insert(name.clone(), row).is_some() {
+            return Err(format!("{node} has {name} twice"));
+        }
+    }
+    Ok(entries)
 }
 
 /// A resource, and the entries that its service has.
@@ -130,10 +144,10 @@ impl ResourceState<'_> {
     }
 
     fn undeclared(&self) -> Result<Vec<EntryDifference>, String> {
-        let declared: BTreeSet<String> = self.wanted()?.into_iter().map(|(name, _)| name).collect();
+        let declared = self.wanted()?;
         let Some(ours) = &self.resource.ours else { return Ok(Vec::new()) };
         let mut differences = Vec::new();
-        for (name, present) in self.present.iter().filter(|(name, _)| !declared.contains(*name)) {
+        for (name, present) in self.present.iter().filter(|(name, _)| !declared.contains_key(*name)) {
             let is_ours = self.context.with(&json!({ "present": present })).eval_bool(&ours.condition.0);
             if is_ours.map_err(|error| format!("{name}: {error}"))? {
                 let (row, present) = (json!({ "name": name }), present.clone());
@@ -143,18 +157,12 @@ impl ResourceState<'_> {
         Ok(differences)
     }
 
-    /// The declared entries with their names.
-    fn wanted(&self) -> Result<Vec<(String, Value)>, String> {
-        const SHAPE: &str = "`wanted` must give a list of maps, each with a text as its `name`";
-        let Value::Array(rows) = self.context.eval(&self.resource.wanted.0).map_err(|error| error.to_string())? else {
-            return Err(SHAPE.to_owned());
-        };
-        let mut names = BTreeSet::new();
-        let with_name = |row: Value| {
-            let name = row.get("name").and_then(Value::as_str).ok_or(SHAPE)?.to_owned();
-            if names.insert(name.clone()) { Ok((name, row)) } else { Err(format!("`wanted` has {name} twice")) }
-        };
-        rows.into_iter().map(with_name).collect()
+    /// The declared entries by their names.
+    fn wanted(&self) -> Result<Map<String, Value>, String> {
+        by_name(
+            self.context.eval(&self.resource.wanted.0).map_err(|error| format!("`wanted` fails: {error}"))?,
+            "`wanted`",
+        )
     }
 
     /// How an entry that exists differs from the declared one.

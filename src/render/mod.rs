@@ -66,7 +66,7 @@ pub use certificates::{CertificateState, CertificateStatus};
 pub use compare::{Changed, Comparison, FileDifference, HostDifference, ValueChange, compare};
 pub use disks::DiskStatus;
 pub use duration::{takes, takes_text};
-pub use explain::explain;
+pub use explain::{explain, place_of_rule};
 pub use faults::FaultStatus;
 pub use firewall::{FirewallRule, firewall_rules, firewall_table};
 pub use fold::{hosts, instances};

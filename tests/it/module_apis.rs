@@ -30,7 +30,8 @@ fn an_answer_that_can_not_be_compared_is_never_taken_for_no_difference() {
     };
     let cases = [
         case(r#""{}" status=500"#, "500"),
-        case(r#""[]""#, "must give a map"),
+        case(r#""[1]""#, "must give a list of maps"),
+        case(r##"#"[{"name": "a"}, {"name": "a"}]"#"##, "has a twice"),
         case(r#""null""#, "has no API for its queues yet"),
         case(r##"#"{"a": null, "b": null}"#"##, "can't be compared"),
     ];
@@ -140,7 +141,7 @@ fn no_voter_joins_while_one_that_has_lost_its_data_stays_down() {
 fn roles_of_one_service_must_want_the_same_entries() {
     let roles =
         r#"roles { mailer "one" on="node1" { queue "a"; }; mailer "two" on="node2" { port 8001; queue "b"; } }"#;
-    let refused = format!(r#"case "it" {{ {roles}; refused "one@node1 and two@node2 differ in the entry `a`"; }}"#);
+    let refused = format!(r#"case "it" {{ {roles}; refused "mailer-one@node1 and mailer-two@node2 differ in the entry `a`"; }}"#);
     assert_passes("mailer", &module_of_guide("mailer").replace(" shared=#true", ""), &refused);
 
     let shared = format!(
@@ -161,5 +162,23 @@ fn the_plan_of_a_case_knows_that_entries_could_not_be_read() {
         answer "GET /queues" "{}" status=500
         drift { has "500"; lacks "nothing to do"; }
     }"#;
+    assert_passes("mailer", &module_of_guide("mailer"), case);
+
+    let case = r#"case "it" {
+        roles { mailer on="node1" { queue "a"; } }
+        answer "/queues" "{}"
+        drift { has "queues is not written" "row.sise"; }
+    }"#;
+    assert_passes("mailer", &module_of_guide("mailer").replace("'size': row.size", "'size': row.sise + 1"), case);
+}
+
+#[test]
+fn a_service_may_list_its_entries() {
+    let case = r##"case "it" {
+        roles { mailer on="node1" { queue "a"; } }
+        answer "GET /queues" #"[{"name": "a", "size": 1, "owner": "es_cluster"}, {"name": "b", "owner": "es_cluster"}]"#
+        answer "/queues/"
+        drift { has "PUT /queues/a" "DELETE /queues/b"; }
+    }"##;
     assert_passes("mailer", &module_of_guide("mailer"), case);
 }

@@ -90,7 +90,10 @@ fn explain_names_the_line_of_a_rule() {
     let folder = tempfile::tempdir().expect("a folder");
     let without_numbers = |text: &str| text.replace(|c: char| c.is_ascii_digit(), "");
     let shown = without_numbers(&blocks("module-expressions.md", "console")[0]);
-    assert!(without_numbers(&esplan(folder.path(), &["explain", "kafka"]).stdout).contains(&shown));
+    let place = esplan(folder.path(), &["explain", "kafka.min-insync"]).stdout;
+    assert_eq!(without_numbers(&place).trim(), shown.trim());
+    let did = esplan(folder.path(), &["explain", "kafka.min-insinc"]);
+    assert!(did.code == 1 && did.stderr.contains("kafka has no gate or rule `min-insinc`"), "{did:?}");
     assert_eq!(esplan(folder.path(), &["modules", "copy", "kafka"]).code, 0);
     let page = esplan(folder.path(), &["explain", "kafka"]).stdout;
     let row = page.lines().rfind(|line| line.starts_with("  min-insync ")).expect("a row");

@@ -84,6 +84,16 @@ fn a_wrong_name_is_reported_with_its_place_and_the_line_to_write() {
         ("gives is-late", "", "clock.kdl:4", "write `gives is-late` there"),
         ("gives is-late", "gives is-late is-early", "gates.kdl:2", "this file has no `let is_early` to give"),
         ("from=\"clock.kdl\"", "from=\"clok.kdl\"", "gates.kdl:1", "did you mean `clock.kdl`?"),
+        ("from=\"clock/gates.kdl\"", "from=\"gates.kdl\"", "clock.kdl:4", "did you mean `clock/gates.kdl`?"),
+        (
+            "from=\"clock/gates.kdl\"",
+            "from=\"clock/other/rules.kdl\"",
+            "clock.kdl:4",
+            "add include \"clock/other/rules.kdl\"",
+        ),
+        (" from=\"clock/gates.kdl\"", "", "clock.kdl:4", "write `takes is-late from=\"clock/gates.kdl\"` here"),
+        ("tick * 3", "{{ tick }}", "clock.kdl:6", "write it without `{{` and `}}`"),
+        ("body.lag > most_lag", "body.lag | most_lag", "gates.kdl:4", "call it as most_lag(…)"),
         ("body.lag > most_lag", "body.lag > 1", "gates.kdl:1", "this file never uses `most_lag`"),
         ("gives is-late", "gives is-late; let spare \"1\"", "gates.kdl:2", "the expression `spare` is never used"),
         ("gives is-late", "gives is-late spare; let spare \"1\"", "gates.kdl:2", "no file takes `spare`"),
@@ -139,9 +149,9 @@ fn the_variables_of_a_template_do_not_change_what_a_let_means() {
         let "is-other(node)" "node.host != host.name"
         let ids "service.instances | map(attribute='ordinal') | list"
         files {
-            "loop" content="{% for host in service.instances %}{{ own_name }}>{{ host.host }} {% endfor %}"
-            "filter" content="{% set host = 1 %}{{ service.instances | where(is_other) | map(attribute='host') | join }}"
-            "hidden" content="{{ ids | join }}/{% set ids = ids | reverse %}{{ ids | join }}"
+            "loop" on-change="nothing" content="{% for host in service.instances %}{{ own_name }}>{{ host.host }} {% endfor %}"
+            "filter" on-change="nothing" content="{% set host = 1 %}{{ service.instances | where(is_other) | map(attribute='host') | join }}"
+            "hidden" on-change="nothing" content="{{ ids | join }}/{% set ids = ids | reverse %}{{ ids | join }}"
         }
         process { command "/bin/true"; }
     }"#;
@@ -153,4 +163,18 @@ fn the_variables_of_a_template_do_not_change_what_a_let_means() {
     }"#;
     let did = esplan(with_module("names", module, case).path(), &["modules", "test", "names"]);
     assert!(did.stdout.ends_with("1 passed, 0 failed\n"), "{did:?}");
+}
+
+#[test]
+fn a_failure_in_a_template_with_a_let_quotes_its_line() {
+    let module = r#"module "names" {
+        doc "A service."
+        let own-name "host.name"
+        files { "a" on-change="nothing" template="a.txt"; }
+        process { command "/bin/true"; }
+    }"#;
+    let folder = with_module("names", module, r#"case "it" { roles { names on="node1"; }; file "a"; }"#);
+    fs::write(folder.path().join("modules/names/a.txt"), "{{ own_name }}\nzone={{ host.zon + 1 }}\n").expect("written");
+    let did = esplan(folder.path(), &["modules", "test", "names"]);
+    assert!(did.stdout.contains("in: zone={{ host.zon + 1 }}"), "{did:?}");
 }

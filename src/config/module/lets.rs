@@ -145,13 +145,26 @@ impl Lets {
                 return text;
             }
         }
-        let made =
-            if template { written_into_template(&text.value, &named) } else { written_out(&text.value, &named, false) };
+        let own_variables = if template { expr::own_variables(&text.value) } else { BTreeSet::new() };
+        if let Some(hidden) =
+            named.iter().find(|one| !one.parameters.is_empty() && own_variables.contains(one.name.as_str()))
+        {
+            let message = format!("the template calls the function `{}`, and has a variable of that name", hidden.name);
+            let place = Diag::at(Code::BadTemplate, hidden.name.span, "the function").label("declared here");
+            let diag = Diag::at(Code::BadTemplate, cx.word_in(&text, &hidden.name), message).label("one of the two");
+            cx.report(diag.help("rename the variable").also(place));
+            return text;
+        }
+        let made = if template {
+            written_into_template(&text.value, &own_variables, &named)
+        } else {
+            written_out(&text.value, &named, false)
+        };
         let made = match made {
             Ok(made) => made,
             Err(why) => {
                 let diag = Diag::at(Code::BadTemplate, text.span, why).label("a `let` can't be used like this");
-                cx.report(diag.help("give it one argument for each parameter; `where` and `each` take its name alone"));
+                cx.report(diag.help("give it one argument for each parameter, in their order and without names; `where` and `each` take its name alone"));
                 return text;
             }
         };
@@ -160,7 +173,7 @@ impl Lets {
             Ok(found) if found.iter().map(String::as_str).eq(want.iter().copied()) => {
                 return placeless(made, &text, template);
             }
-            Ok(_) => "the template sets a variable with the name of a function".to_owned(),
+            Ok(_) => "the template sets a variable whose name a `let` has or uses".to_owned(),
             Err(error) => format!("with the expressions of `let` in it: {error}"),
         };
         let diag = Diag::at(Code::BadTemplate, text.span, wrong).label("the names of `let` can't be replaced here");
@@ -185,13 +198,10 @@ pub(super) fn placeless(mut value: String, text: &Spanned<String>, template: boo
 
 /// A template's own variable may have the name of a `let`, or of a variable that a `let` needs. The template then begins with
 /// a `set` for that name: the `let` becomes a variable that can be hidden, and a needed variable gets a second name that can't.
-fn written_into_template(template: &str, named: &[&Let]) -> Result<String, String> {
-    let own = expr::own_variables(template);
+fn written_into_template(template: &str, own: &BTreeSet<&str>, named: &[&Let]) -> Result<String, String> {
     let (mut first_statements, mut in_place) = (BTreeSet::new(), Vec::new());
     for one in named {
-        if let Some(expression) =
-            one.expression.as_ref().filter(|_| one.parameters.is_empty() && own.contains(one.name.as_str()))
-        {
+        if let Some(expression) = one.expression.as_ref().filter(|_| own.contains(one.name.as_str())) {
             first_statements.insert(format!("{{% set {} = {expression} %}}", one.name.value));
             continue;
         }

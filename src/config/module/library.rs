@@ -26,7 +26,7 @@ pub struct ModuleFile {
     /// The path below the folder of modules.
     pub path: String,
     /// Its bytes.
-    pub bytes: Vec<u8>,
+    pub bytes: Arc<[u8]>,
 }
 
 /// A module without mistakes, and its files.
@@ -184,7 +184,11 @@ impl<'f> Library<'f> {
     }
 
     fn add_file(&mut self, module: &ModuleName, folder: &str, path: &str, bytes: Vec<u8>) {
-        self.read_files.push(ModuleFile { module: module.clone(), path: below(folder, path).to_owned(), bytes });
+        self.read_files.push(ModuleFile {
+            module: module.clone(),
+            path: below(folder, path).to_owned(),
+            bytes: bytes.into(),
+        });
     }
 
     fn has_file(&self, module: &ModuleName, path: &str) -> bool {
@@ -264,8 +268,7 @@ fn circle(way: &[Spanned<ModuleName>]) -> Diag {
 
 /// A digest of modules with their templates. It depends neither on the folder's location nor on the order of reading.
 pub(crate) fn digest(files: &[ModuleFile]) -> Digest {
-    let mut texts: Vec<(String, &[u8])> =
-        files.iter().map(|file| (format!("/{}", file.path), file.bytes.as_slice())).collect();
+    let mut texts: Vec<(String, &[u8])> = files.iter().map(|file| (format!("/{}", file.path), &*file.bytes)).collect();
     texts.sort_unstable();
     texts.dedup(); // a fragment counts once
     Digest::of_parts(texts.iter().flat_map(|(path, bytes)| [path.as_bytes(), bytes]))

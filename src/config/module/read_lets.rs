@@ -1,5 +1,6 @@
 //! Reads the nodes `let NAME "expression"`, and replaces the names of expressions in other expressions.
 
+use super::filters::FUNCTIONS;
 use super::lets::{Let, TextNames, placeless};
 use super::names::{self, snake};
 use super::scope::Scope;
@@ -132,7 +133,11 @@ impl Scope {
         for one in self.lets.all().filter(|one| !one.used.get() && !visibility.may_be_unused(&one.name)) {
             let message = format!("the expression `{}` is never used", one.name.value);
             let diag = Diag::at(Code::UnknownName, one.name.span, message).label("not used");
-            self.cx.report(diag.help(format!("remove it, or use it in an expression as `{}`", one.name.value)));
+            self.cx.report(if FUNCTIONS.contains(&one.name.as_str()) {
+                diag.help("a built-in function has this name; choose another one")
+            } else {
+                diag.help(format!("remove it, or use it in an expression as `{}`", one.name.value))
+            });
         }
         visibility.check_use(&self.cx);
     }

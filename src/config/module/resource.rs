@@ -34,7 +34,7 @@ node! {
             rows = arg("EXPR", expr(&[])).needed(),
             => rows
         }).needed("a resource needs `wanted`", "no `wanted`", "add wanted \"…\": a list of maps with a `name`"),
-        /// Reads the entries that exist: a map by their names, or `none` while the service has no such API, and so no entries.
+        /// Reads the entries that exist: a list like `wanted`, a map by their names, or `none` while the service has no such API, and so no entries.
         read: ValueProbe =
             child("read", value_probe()).needed("a resource needs `read`", "no `read`", "add read { http … value=\"…\"; }"),
         /// Tells the entries that es_cluster made. Others are never changed or deleted. Without the node all count as its own.

@@ -163,7 +163,11 @@ impl Scope {
                 let span = error.range.clone().map_or(text.span, |range| self.cx.place_in(text, &range));
                 let what = if template { "this template" } else { "this expression" };
                 let diag = Diag::at(Code::BadTemplate, span, format!("{what} has a syntax error"));
-                let help = "the syntax is that of minijinja (Jinja2); `esplan manual module-expressions` lists names, functions, filters";
+                let help = if !template && text.trim_start().starts_with("{{") {
+                    "an expression is no template: write it without `{{` and `}}`"
+                } else {
+                    "the syntax is that of minijinja (Jinja2); `esplan manual module-expressions` lists names, functions, filters"
+                };
                 self.cx.report(diag.label(error.message).help(help));
                 return None;
             }
@@ -178,7 +182,12 @@ impl Scope {
             let message = format!("there is no {} `{}`", unknown.what, unknown.name);
             let diag = Diag::at(Code::BadTemplate, span, message);
             let known = if unknown.what == "filter" { filters::FILTERS } else { filters::TESTS };
-            self.cx.report(suggest(diag, &unknown.name, known, "unknown name"));
+            self.cx.report(if self.lets.has(place.file, &unknown.name) {
+                diag.label("this is a `let`")
+                    .help(format!("call it as {0}(…), or write LIST | each({0})", unknown.name))
+            } else {
+                suggest(diag, &unknown.name, known, "unknown name")
+            });
         }
         Some(used)
     }

@@ -5,7 +5,7 @@
 use super::names::snake;
 use crate::config::read::report::{duplicate, suggest};
 use crate::config::read::{Child, Cx, Node, arg, child, name, parts, prop, text};
-use crate::diag::{Code, Diag, SourceId, Span, Spanned};
+use crate::diag::{Code, Diag, SourceId, Span, Spanned, nearest};
 use indexmap::IndexMap;
 use std::cell::Cell;
 
@@ -118,7 +118,15 @@ impl Visibility {
         found.or_else(|| {
             let known: Vec<&str> = self.files.values().map(|file| file.path.as_str()).collect();
             let diag = Diag::at(Code::BadInclude, path.span, format!("the module does not include `{path}`"));
-            cx.fail(suggest(diag, path, &known, "no `include` names this file"))
+            let with_folder = known.iter().find(|known| known.ends_with(&format!("/{path}")));
+            cx.fail(match with_folder.copied().or_else(|| nearest(path, known.iter().copied())) {
+                Some(meant) => {
+                    diag.label(format!("did you mean `{meant}`?")).help("write the path as its `include` has it")
+                }
+                None => {
+                    diag.label("no `include` names this file").help(format!("add include \"{path}\" to {}", known[0]))
+                }
+            })
         })
     }
 
@@ -203,12 +211,12 @@ impl Visibility {
         let Some(given) = other.given.get(name) else {
             let diag = Diag::at(Code::Unresolved, taken.span, format!("`{}` does not give `{name}`", other.path));
             let known: Vec<&str> = other.given.keys().map(String::as_str).collect();
-            return cx.report(if self.has(from, name) {
+            return cx.report(if from != taken.span.source && self.has(from, name) {
                 diag.label("private to that file").help(format!("write `gives {}` there", name.replace('_', "-")))
             } else if let Some(help) = self.how_to_take(name) {
                 diag.label("not in that file").help(help)
             } else {
-                suggest(diag, name, &known, "unknown name")
+                suggest(diag, name, &known, "no such `let`; a parameter or variable needs no `takes`")
             });
         };
         given.is_taken.set(true);

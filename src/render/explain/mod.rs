@@ -43,6 +43,15 @@ pub fn explain(module: &Module, sources: &Sources, verbose: bool) -> String {
     page.text
 }
 
+/// The file and line of the gate or rule with this name; `None` if the module has none.
+pub fn place_of_rule(module: &Module, sources: &Sources, name: &str) -> Option<String> {
+    let mut places = places::rows(module, sources);
+    places.retain(|row| row.first().is_some_and(|first| first == name));
+    let mut page = ExplainPage::default();
+    page.rows(&places);
+    (!places.is_empty()).then_some(page.text)
+}
+
 #[derive(Debug, Default)]
 struct ExplainPage {
     text: String,

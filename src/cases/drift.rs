@@ -39,7 +39,7 @@ impl CaseDrift<'_> {
             let Some(service) = self.platform.services.get(&name) else { continue };
             for answers in std::iter::once(&mut observed.settings).chain(observed.own.values_mut()) {
                 answers.retain(|setting, value| {
-                    value.as_ref().err().is_none_or(|why| counts(&service.module, setting, why))
+                    value.as_ref().err().is_none_or(|why| goes_into_plan(&service.module, setting, why))
                 });
             }
             observed.faults = read.faults.into_iter().filter(|(_, says)| says.is_ok()).collect();
@@ -88,7 +88,7 @@ impl CaseDrift<'_> {
 }
 
 /// Whether a failed read goes into the plan. A rule of `consequences` decides itself what follows without its answer.
-fn counts(module: &Module, setting: &Name, failure: &str) -> bool {
+fn goes_into_plan(module: &Module, setting: &Name, failure: &str) -> bool {
     module.consequences.iter().any(|rule| rule.answer == *setting) || is_failed_resource(module, setting, failure)
 }
 

@@ -83,7 +83,9 @@ pub(crate) async fn status(
 /// `esplan explain MODULE`, and `esplan explain MODULE.RULE`.
 pub(crate) fn explain(common: &CommonFlags, name: &str, terminal: &Terminal) -> Result<Exit, CliError> {
     let mut sources = Sources::new();
-    let (name, rule) = name.split_once('.').map_or((name, None), |(module, rule)| (module, Some(rule)));
+    // The name of a module's file gets the hint for a misspelt module.
+    let with_rule = name.split_once('.').filter(|(module, rule)| !module.is_empty() && *rule != "kdl");
+    let (name, rule) = with_rule.map_or((name, None), |(module, rule)| (module, Some(rule)));
     let (module, mistakes) = config::load_module(&DiskFiles, name, load::module_folders(common)?, &mut sources);
     let module = module.ok_or_else(|| CliError::from_diagnostics(mistakes, &sources))?;
     let text = match rule {

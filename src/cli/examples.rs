@@ -50,6 +50,7 @@ Examples:
 pub(super) const EXPLAIN: &str = "\
 Examples:
   esplan explain MODULE                show its parameters with types and defaults, its order and its gates
+  esplan explain MODULE.RULE           show the file and line of a rule that a refusal names
   esplan explain MODULE --modules /srv/modules
                                        read the module from another folder";
 

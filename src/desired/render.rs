@@ -212,15 +212,10 @@ fn failure(text: &Spanned<String>, error: &ExprError) -> Diag {
         }
         _ => "`esplan manual module-expressions` lists the names in templates and expressions",
     };
-    let diag = Diag::at(Code::RenderFailed, span, message).help(help);
     // With its `let`s and includes written out, a template file has other lines than the one that a report would show.
     let failed_line = error.line.filter(|_| span.len == 0).and_then(|line| text.lines().nth(line.checked_sub(1)?));
-    match failed_line {
-        Some(line) => {
-            diag.label(format!("further on, in: {}", line.trim().chars().take(LONGEST_LINE).collect::<String>()))
-        }
-        None => diag,
-    }
+    let quote = failed_line.map(|line| format!(", in: {}", line.trim().chars().take(LONGEST_LINE).collect::<String>()));
+    Diag::at(Code::RenderFailed, span, message + &quote.unwrap_or_default()).help(help)
 }
 
 /// The place of a part of a text, or of the whole text if that is quoted with escapes.

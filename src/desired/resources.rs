@@ -4,10 +4,9 @@
 use super::draft::InstanceDraft;
 use super::{DesiredService, Instance};
 use crate::diag::{Code, Diag, Diagnostics};
-use crate::model::{InstanceId, NamedNodes, Resource};
+use crate::model::{InstanceId, NamedNodes, Resource, ServiceSetting};
 use serde_json::Value;
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
 /// Reports each resource for which the instances of a service want different entries.
 pub(super) fn check_agreement(
@@ -21,7 +20,7 @@ pub(super) fn check_agreement(
         return;
     }
     for resource in &service.module.resources {
-        let mut wishes = samples(&members).filter_map(|instance| Some((instance, wanted(resource, instance)?)));
+        let mut wishes = members.iter().filter_map(|instance| Some((instance, wanted(resource, instance)?)));
         let Some((first, of_first)) = wishes.next() else { continue };
         let differing_entry = |(other, of_other): (_, BTreeMap<String, Value>)| {
             let name =
@@ -38,15 +37,6 @@ pub(super) fn check_agreement(
     }
 }
 
-/// One instance for each set of parameters, and the last one, which shows whether the entries depend on the host.
-fn samples<'a>(members: &'a [&'a Instance]) -> impl Iterator<Item = &'a Instance> {
-    let is_sample = |number: usize| {
-        let has_same_params = |earlier: &&Instance| Arc::ptr_eq(&earlier.params, &members[number].params);
-        number + 1 == members.len() || !members[..number].iter().any(has_same_params)
-    };
-    (0..members.len()).filter(move |number| is_sample(*number)).map(|number| members[number])
-}
-
 /// The entries by name. `None` if the instance lacks the resource, or after a mistake, which reading the resource reports.
 fn wanted(resource: &Resource, instance: &Instance) -> Option<BTreeMap<String, Value>> {
     let context = &instance.context;
@@ -55,8 +45,29 @@ fn wanted(resource: &Resource, instance: &Instance) -> Option<BTreeMap<String, V
     }
     let Value::Array(rows) = context.eval(&resource.wanted.0).ok()? else { return None };
     let by_name = |mut row: Value| {
-        row.as_object_mut()?.shift_remove(NamedNodes::DECLARED_HERE);
+        forget_declaring_role(&mut row);
         Some((row.get("name")?.as_str()?.to_owned(), row))
     };
     rows.into_iter().map(by_name).collect()
+}
+
+/// A shared node is the same entry, whichever role has its line.
+fn forget_declaring_role(value: &mut Value) {
+    match value {
+        Value::Object(fields) => {
+            fields.shift_remove(NamedNodes::DECLARED_HERE);
+            fields.values_mut().for_each(forget_declaring_role);
+        }
+        Value::Array(items) => items.iter_mut().for_each(forget_declaring_role),
+        _ => {}
+    }
+}
+
+impl Instance {
+    /// Whether it can stand for its service when a setting is compared. For a resource, its `when` must not be false.
+    pub fn stands_for_service_in(&self, setting: &ServiceSetting) -> bool {
+        let when = setting.when.as_ref().filter(|_| setting.entries.is_some());
+        // A condition that fails is reported when the setting is read.
+        when.is_none_or(|when| self.context.eval_bool(&when.0).unwrap_or(true))
+    }
 }

@@ -128,8 +128,10 @@ fn repair(
     rule: &Settled,
     value: &Value,
 ) -> Result<Option<Value>, ExprError> {
-    let read = service.module.settings.get(&rule.setting).map(|setting| &setting.read.probe);
-    let is_asked = |member: &&Instance| read.is_none_or(|probe| member.is_probed_by(probe));
+    let setting = service.module.settings.get(&rule.setting);
+    let is_asked = |member: &&Instance| {
+        setting.is_none_or(|setting| member.is_probed_by(&setting.read.probe) && member.stands_for_service_in(setting))
+    };
     let member = service.instances.iter().filter_map(|id| platform.declared.get(id)).find(is_asked);
     let Some(context) = member.map(|member| member.context.with(&json!({ "value": value }))) else { return Ok(None) };
     if context.eval_bool(&rule.expect.0)? {

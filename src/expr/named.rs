@@ -2,7 +2,7 @@
 
 use super::each_row;
 use super::scan::MAX_TEXT;
-use super::variables::{all_variables, string, word_length};
+use super::variables::{all_variables, arguments, word_length};
 use std::collections::BTreeSet;
 
 /// An expression that a name stands for.
@@ -61,29 +61,6 @@ fn called(named: NamedExpression<'_>, arguments: &[&str], find: FindNamed<'_, '_
         Some(NamedExpression { text, parameters: &[], needs: const { &BTreeSet::new() }, stands_alone: false })
     };
     with_named(named.text, false, &argument)
-}
-
-/// The arguments in the brackets that a text begins with, and the length up to the closing bracket.
-fn arguments(text: &str) -> Option<(Vec<&str>, usize)> {
-    let open = text.len() - text.trim_start().strip_prefix('(')?.len();
-    let (mut found, mut start, mut at, mut depth) = (Vec::new(), open, open, 0_usize);
-    while let Some(c) = text[at..].chars().next() {
-        match c {
-            '(' | '[' | '{' => depth += 1,
-            ')' if depth == 0 => {
-                found.extend(Some(&text[start..at]).filter(|last| !last.trim().is_empty()));
-                return Some((found, at + 1));
-            }
-            ')' | ']' | '}' => depth = depth.saturating_sub(1),
-            ',' if depth == 0 => {
-                found.push(&text[start..at]);
-                start = at + 1;
-            }
-            _ => {}
-        }
-        at += if matches!(c, '\'' | '"') { string(&text[at..], c) } else { c.len_utf8() };
-    }
-    None
 }
 
 /// Whether an argument is written as `name=value`.

@@ -25,27 +25,63 @@ pub fn attribute_paths(text: &str, template: bool) -> Vec<Vec<Range<usize>>> {
 }
 
 /// The names that a template gives to variables of its own: with `set`, `for` and `with`, and as parameters of a macro.
-pub fn own_variables(template: &str) -> BTreeSet<&str> {
-    let mut names = BTreeSet::new();
-    for tag in tags(template).into_iter().filter(|tag| template[..tag.start].ends_with("{%")) {
-        let statement = template[tag].trim_matches(['-', '+', '%', '}']).trim();
-        let (keyword, rest) = statement.split_at(word_length(statement));
-        let targets = match keyword {
-            "for" => rest.split_whitespace().take_while(|word| *word != "in").chain(["loop"]).collect(),
-            "set" => rest.split(['=', '|']).take(1).collect(),
-            "with" | "macro" | "call" => before_each_default(rest),
-            _ => Vec::new(),
-        };
-        let words = targets.into_iter().flat_map(|target| target.split([',', '(', ')'])).map(str::trim);
-        // `set counter.total = …` changes an attribute.
-        names.extend(words.filter(|word| !word.is_empty() && word_length(word) == word.len()));
-    }
-    names
+pub fn own_variables(template: &str) -> BTreeSet<String> {
+    let statements = tags(template).into_iter().filter(|tag| template[..tag.start].ends_with("{%"));
+    statements.flat_map(|tag| targets(template[tag].trim_matches(['-', '+', '%', '}']).trim())).collect()
 }
 
-/// The parts of `a = 1, b, c = 2` without their values. Commas in a value give further parts.
-fn before_each_default(list: &str) -> Vec<&str> {
-    list.split(',').filter_map(|part| part.split('=').next()).collect()
+/// The variables that a statement makes.
+fn targets(statement: &str) -> Vec<String> {
+    let (keyword, rest) = statement.split_at(word_length(statement));
+    let rest = rest.trim_start();
+    // `set counter.total = …` changes an attribute.
+    let names =
+        |text| words(text).take_while(|word| *word != "in").filter(|word| !word.contains('.')).map(str::to_owned);
+    let parameters = |list: &str| -> Vec<String> {
+        let each = arguments(list).into_iter().flat_map(|(arguments, _)| arguments);
+        each.flat_map(|parameter| words(before_value(parameter)).map(str::to_owned)).collect()
+    };
+    match keyword {
+        "for" => names(rest).chain(["loop".to_owned()]).collect(),
+        "set" => names(before_value(rest)).collect(),
+        "with" => parameters(&format!("({rest})")),
+        "call" => parameters(rest),
+        "macro" => names(rest).take(1).chain(parameters(&rest[word_length(rest)..])).collect(),
+        _ => Vec::new(),
+    }
+}
+
+/// The left side of `a, b = …`, or of `a | filter`.
+fn before_value(assignment: &str) -> &str {
+    assignment.split(['=', '|']).next().unwrap_or_default()
+}
+
+/// Names, each with its attributes.
+fn words(text: &str) -> impl Iterator<Item = &str> {
+    text.split(|c: char| !c.is_alphanumeric() && !matches!(c, '_' | '.')).filter(|word| !word.is_empty())
+}
+
+/// The arguments in the brackets that a text begins with, and the length up to the closing bracket.
+pub(super) fn arguments(text: &str) -> Option<(Vec<&str>, usize)> {
+    let open = text.len() - text.trim_start().strip_prefix('(')?.len();
+    let (mut found, mut start, mut at, mut depth) = (Vec::new(), open, open, 0_usize);
+    while let Some(c) = text[at..].chars().next() {
+        match c {
+            '(' | '[' | '{' => depth += 1,
+            ')' if depth == 0 => {
+                found.extend(Some(&text[start..at]).filter(|last| !last.trim().is_empty()));
+                return Some((found, at + 1));
+            }
+            ')' | ']' | '}' => depth = depth.saturating_sub(1),
+            ',' if depth == 0 => {
+                found.push(&text[start..at]);
+                start = at + 1;
+            }
+            _ => {}
+        }
+        at += if matches!(c, '\'' | '"') { string(&text[at..], c) } else { c.len_utf8() };
+    }
+    None
 }
 
 pub(super) fn all_variables(text: &str, template: bool) -> Vec<Range<usize>> {
@@ -115,7 +151,7 @@ fn variables(text: &str, code: Range<usize>) -> Vec<Range<usize>> {
 }
 
 /// The length of a string with its quotes.
-pub(super) fn string(text: &str, quote: char) -> usize {
+fn string(text: &str, quote: char) -> usize {
     let mut escaped = false;
     for (at, c) in text.char_indices().skip(1) {
         if c == quote && !escaped {
@@ -132,8 +168,10 @@ mod tests {
 
     #[test]
     fn statements_make_variables() {
-        let template = "{%- for (a, b) in x if y %}{% set c, d = z == 1 %}{% set e | upper -%}{% set n.f = 1 %}\
-                        {% with g = x, h=y %}{% macro m(i, j=z) %}{% if x %}{{ set }}{# {% set k = 1 %} #}";
-        assert_eq!(Vec::from_iter(own_variables(template)), ["a", "b", "c", "d", "e", "g", "h", "i", "j", "loop", "m"]);
+        let template = "{%- for (a, b) in(x) if y %}{% set c, d = z == 1 %}{% set e | upper -%}{% set n.f = 1 %}\
+                        {% with g = [0, x(1)], h=y %}{% macro m(i, j=range(0, z)) %}{% call(k) m(x) %}{% call m(y) %}\
+                        {% if x %}{{ set }}{# {% set z = 1 %} #}";
+        let names = ["a", "b", "c", "d", "e", "g", "h", "i", "j", "k", "loop", "m"];
+        assert_eq!(Vec::from_iter(own_variables(template)), names);
     }
 }

@@ -12,7 +12,10 @@ impl ProbeScope<'_> {
     pub(super) fn of_setting(&self, setting: &ServiceSetting) -> Result<Option<Self>, String> {
         let mut scope = self.clone();
         // A member may still run with other parameters, and the declared ones count.
-        let declared = || self.members.iter().find_map(|member| self.platform.declared.get(&member.id));
+        let declared = || {
+            let mut declared = self.members.iter().filter_map(|member| self.platform.declared.get(&member.id));
+            declared.find(|instance| instance.stands_for_service_in(setting))
+        };
         if let Some(when) = &setting.when {
             let holds = self.subject.or_else(declared).map_or(Ok(false), |one| one.context.eval_bool(&when.0));
             if !holds.map_err(|error| format!("`{}`: {error}", when.0.value))? {

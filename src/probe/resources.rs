@@ -99,7 +99,8 @@ async fn differences(
     let present = match context.eval(&setting.read.value.0) {
         Ok(Value::Null) => return Ok(None),
         Ok(Value::Object(present)) => present,
-        Ok(rows) => by_name(rows, "`value` of `read`").map_err(|why| unreadable(&why))?,
+        Ok(rows @ Value::Array(_)) => by_name(rows, "`value` of `read`").map_err(|why| unreadable(&why))?,
+        Ok(_) => return Err(unreadable("`value` of `read` must give a list of them, a map by name, or `none`")),
         Err(error) => return Err(unreadable(&format!("`value` of `read` fails: {error}"))),
     };
     let compared = match entries {

@@ -141,8 +141,23 @@ fn no_voter_joins_while_one_that_has_lost_its_data_stays_down() {
 fn roles_of_one_service_must_want_the_same_entries() {
     let roles =
         r#"roles { mailer "one" on="node1" { queue "a"; }; mailer "two" on="node2" { port 8001; queue "b"; } }"#;
-    let refused = format!(r#"case "it" {{ {roles}; refused "mailer-one@node1 and mailer-two@node2 differ in the entry `a`"; }}"#);
+    let refused =
+        format!(r#"case "it" {{ {roles}; refused "mailer-one@node1 and mailer-two@node2 differ in the entry `a`"; }}"#);
     assert_passes("mailer", &module_of_guide("mailer").replace(" shared=#true", ""), &refused);
+
+    let on_one_host =
+        module_of_guide("mailer").replace("wanted \"queue\"", "wanted \"queue if host.name == 'node2' else []\"");
+    let case = r#"case "it" { roles { mailer on="node[1-3]" { queue "a"; } }; refused "mailer@node2 differ"; }"#;
+    assert_passes("mailer", &on_one_host, case);
+
+    let optional =
+        module_of_guide("mailer").replace(" shared=#true", "").replace("\"queues\" {", "\"queues\" when=\"queue\" {");
+    let case = r#"case "it" {
+        roles { mailer "one" on="node1"; mailer "two" on="node2" { queue "b"; } }
+        answer "/queues" "{}"
+        drift { has "POST /queues/b"; }
+    }"#;
+    assert_passes("mailer", &optional, case);
 
     let shared = format!(
         r##"case "it" {{

@@ -176,5 +176,5 @@ fn a_failure_in_a_template_with_a_let_quotes_its_line() {
     let folder = with_module("names", module, r#"case "it" { roles { names on="node1"; }; file "a"; }"#);
     fs::write(folder.path().join("modules/names/a.txt"), "{{ own_name }}\nzone={{ host.zon + 1 }}\n").expect("written");
     let did = esplan(folder.path(), &["modules", "test", "names"]);
-    assert!(did.stdout.contains("in: zone={{ host.zon + 1 }}"), "{did:?}");
+    assert!(did.stdout.contains("in: zone={{ host.zon + 1 }} (for `names@node1`)"), "{did:?}");
 }

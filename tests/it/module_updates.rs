@@ -7,11 +7,11 @@ use es_cluster::cli::files::DiskFiles;
 use es_cluster::config::{self, Files, KnownModules, ModuleSearchPath};
 use es_cluster::desired::Platform;
 use es_cluster::diag::Sources;
-use es_cluster::plan::{Action, PlanInput, PlanOptions, plan};
+use es_cluster::plan::{PlanInput, PlanOptions, plan};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The modules whose files have changed on purpose since the release.
-const RESTARTED: [&str; 2] = ["elastalert", "elastalert-server"];
+/// The modules that have been mended since the release in a way that needs a restart.
+const RESTARTED: [&str; 5] = ["alertmanager", "indexer", "kafka", "shipper", "zookeeper"];
 
 /// The cluster file of a module's case.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
@@ -58,32 +58,37 @@ fn declarations(folder: &str, modules: &KnownModules) -> BTreeSet<CaseDeclaratio
     found
 }
 
-/// The modules of the instances that the plan from one platform to another stops.
-fn stopped_modules(running: &Platform, declared: &Platform) -> Vec<String> {
+/// The instances that the plan from one platform to another stops: the module of each, and the files that differ.
+fn stopped(running: &Platform, declared: &Platform) -> Vec<(String, Vec<String>)> {
     let input = PlanInput { platform: declared, inventory: &converged(running), options: &PlanOptions::default() };
     let (plan, _) = plan(&input);
-    let stopping = plan.rolls().filter(|(_, roll)| roll.has(|action| matches!(action, Action::Stop { .. })));
-    stopping.map(|(_, roll)| declared.declared[&roll.instance].module.name.to_string()).collect()
+    let stopping = plan.rolls().filter(|(_, roll)| roll.stops());
+    let described = stopping.map(|(_, roll)| {
+        let (old, new) = (&running.declared[&roll.instance], &declared.declared[&roll.instance]);
+        let changed = new.files.iter().filter(|file| old.files.iter().all(|old| old.sha256 != file.sha256));
+        (new.module.name.to_string(), changed.map(|file| file.path().to_owned()).collect())
+    });
+    described.collect()
 }
 
 #[test]
 #[ignore = "renders and plans the declarations of all cases"]
 fn an_update_restarts_only_the_services_whose_files_have_changed() {
-    let release = release(&std::env::var("TMPREL").unwrap_or(THIRD_RELEASE.into()));
+    let release = release(THIRD_RELEASE);
     let folder = release.path().join("modules").display().to_string();
     let pinned = KnownModules::read(&DiskFiles, &folder);
-    let (mut compared, mut examples) = (0, BTreeMap::new());
+    let (mut compared, mut changed_files) = (0, BTreeMap::<String, BTreeSet<String>>::new());
     for declaration in declarations(&folder, &pinned) {
         // Some declarations need what their case says about the software.
         let Ok(running) = expanded_with(&pinned, &declaration, &declaration.path()) else { continue };
         let updated = expanded_with(&SHIPPED, &declaration, &declaration.path());
         let updated = updated.unwrap_or_else(|mistakes| panic!("{}\n{mistakes}", declaration.text));
-        for module in stopped_modules(&running, &updated) {
-            examples.entry(module).or_insert_with(|| declaration.text.clone());
+        for (module, files) in stopped(&running, &updated) {
+            changed_files.entry(module).or_default().extend(files);
         }
         compared += 1;
     }
-    println!("{compared} declarations");
+    println!("{compared} declarations; the restarts are for {changed_files:?}");
     assert!(compared > 500, "{compared}");
-    assert_eq!(Vec::from_iter(examples.keys()), RESTARTED, "{examples:#?}");
+    assert_eq!(Vec::from_iter(changed_files.keys()), RESTARTED);
 }

@@ -2,7 +2,7 @@
 //!
 //! A name means the `let` that its file sees, see `visibility.rs`. When the module is read, each use is compiled into the text
 //! around it. So no other stage knows of `let`, and `a and NAME` does not evaluate the named expression if `a` is false.
-//! The variables of a template never change what a `let` means: see [`written_into_template`].
+//! The variables of a template file don't change what the `let`s in that file mean: see [`written_into_template`].
 
 use super::visibility::{LetId, Visibility};
 use crate::config::read::Cx;
@@ -156,7 +156,7 @@ impl Lets {
             return text;
         }
         let made = if template {
-            written_into_template(&text.value, &own_variables, &named)
+            written_into_template(&text, &own_variables, &named)
         } else {
             written_out(&text.value, &named, false)
         };
@@ -198,7 +198,9 @@ pub(super) fn placeless(mut value: String, text: &Spanned<String>, template: boo
 
 /// A template's own variable may have the name of a `let`, or of a variable that a `let` needs. The template then begins with
 /// a `set` for that name: the `let` becomes a variable that can be hidden, and a needed variable gets a second name that can't.
-fn written_into_template(template: &str, own: &BTreeSet<&str>, named: &[&Let]) -> Result<String, String> {
+fn written_into_template(template: &Spanned<String>, own: &BTreeSet<String>, named: &[&Let]) -> Result<String, String> {
+    // An included file must not overwrite the second names of the including one.
+    let file = template.span.source.0;
     let (mut first_statements, mut in_place) = (BTreeSet::new(), Vec::new());
     for one in named {
         if let Some(expression) = one.expression.as_ref().filter(|_| own.contains(one.name.as_str())) {
@@ -207,7 +209,7 @@ fn written_into_template(template: &str, own: &BTreeSet<&str>, named: &[&Let]) -
         }
         let hidden = one.needs.iter().filter(|need| own.contains(need.as_str()));
         let second_names: BTreeMap<&str, String> =
-            hidden.map(|need| (need.as_str(), format!("outer__{need}"))).collect();
+            hidden.map(|need| (need.as_str(), format!("outer_{file}_{need}"))).collect();
         first_statements.extend(second_names.iter().map(|(name, second)| format!("{{% set {second} = {name} %}}")));
         in_place.push(one.with_renamed(&second_names)?);
     }

@@ -27,7 +27,8 @@ pub fn attribute_paths(text: &str, template: bool) -> Vec<Vec<Range<usize>>> {
 /// The names that a template gives to variables of its own: with `set`, `for` and `with`, and as parameters of a macro.
 pub fn own_variables(template: &str) -> BTreeSet<String> {
     let statements = tags(template).into_iter().filter(|tag| template[..tag.start].ends_with("{%"));
-    statements.flat_map(|tag| targets(template[tag].trim_matches(['-', '+', '%', '}']).trim())).collect()
+    let insides = statements.filter_map(|tag| template[tag].strip_suffix("%}"));
+    insides.flat_map(|inside| targets(inside.trim_matches(['-', '+']).trim())).collect()
 }
 
 /// The variables that a statement makes.
@@ -169,7 +170,7 @@ mod tests {
     #[test]
     fn statements_make_variables() {
         let template = "{%- for (a, b) in(x) if y %}{% set c, d = z == 1 %}{% set e | upper -%}{% set n.f = 1 %}\
-                        {% with g = [0, x(1)], h=y %}{% macro m(i, j=range(0, z)) %}{% call(k) m(x) %}{% call m(y) %}\
+                        {% with g = [0, x(1)], h={'y': 1}%}{% macro m(i, j=range(0, z)) %}{% call(k) m(x) %}{% call m(y) %}\
                         {% if x %}{{ set }}{# {% set z = 1 %} #}";
         let names = ["a", "b", "c", "d", "e", "g", "h", "i", "j", "k", "loop", "m"];
         assert_eq!(Vec::from_iter(own_variables(template)), names);

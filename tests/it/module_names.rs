@@ -178,3 +178,19 @@ fn a_failure_in_a_template_with_a_let_quotes_its_line() {
     let did = esplan(folder.path(), &["modules", "test", "names"]);
     assert!(did.stdout.contains("in: zone={{ host.zon + 1 }} (for `names@node1`)"), "{did:?}");
 }
+
+#[test]
+fn an_included_file_can_not_hide_a_let_that_it_uses() {
+    let module = r#"module "names" {
+        doc "A service."
+        let me "host.name"
+        files { "a" on-change="nothing" template="a.txt"; }
+        process { command "/bin/true"; }
+    }"#;
+    let folder = with_module("names", module, "");
+    for (name, text) in [("a.txt", "{% include 'b.txt' %}"), ("b.txt", "{{ me }}{% set me = 1 %}")] {
+        fs::write(folder.path().join("modules/names").join(name), text).expect("written");
+    }
+    let did = esplan(folder.path(), &["explain", "names"]);
+    assert!(did.code == 1 && did.stderr.contains("`b.txt` is included"), "{did:?}");
+}

@@ -90,5 +90,5 @@ fn an_update_restarts_only_the_services_whose_files_have_changed() {
     }
     println!("{compared} declarations; the restarts are for {changed_files:?}");
     assert!(compared > 500, "{compared}");
-    assert_eq!(Vec::from_iter(changed_files.keys()), RESTARTED);
+    assert_eq!(changed_files.keys().collect::<Vec<_>>(), RESTARTED);
 }

@@ -225,6 +225,13 @@ impl Scope {
         }
     }
 
+    /// A `let` that a template file uses, and also hides with a variable of its own.
+    pub(super) fn hidden_let(&self, name: &str, text: &str) -> Option<String> {
+        let owner = *self.templates.get(name)?.get()?;
+        let used = expr::template_names(text).ok()?;
+        expr::own_variables(text).into_iter().find(|own| used.contains(own) && self.lets.has(owner, own))
+    }
+
     /// Whether the module's folder has a file. Reports a missing one.
     pub(super) fn has_file(&self, name: &Spanned<String>) -> bool {
         if self.templates.contains_key(&name.value) {

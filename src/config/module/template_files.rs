@@ -49,6 +49,14 @@ fn included(by: &str, file: &str, templates: &IndexMap<String, Template>, more: 
         return String::new();
     }
     let written = &templates[file].0;
+    // The `let` would become a variable, and overwrite one of the including file.
+    if let Some(hidden) = scope.hidden_let(file, written) {
+        let message =
+            format!("`{file}` is included, so it can't have a variable with the name of the `let` `{hidden}`");
+        scope.cx.report(
+            Diag::at(Code::BadTemplate, place_of(&hidden, written, scope), message).help("rename the variable"),
+        );
+    }
     let Template(checked) = scope.template_file(file, written.clone(), more);
     expr::with_included(&checked.value, |further| {
         let message = format!("`{file}` is included, so it can't include `{further}`");

@@ -83,6 +83,7 @@ pub use overrides::{FileValues, value_text};
 pub use phase_rendering::{PhaseRenderer, RanWith, UpgradePhase, marks_phase, phase_of_file};
 pub use port_address::PortAddress;
 pub use refusals::{Logins, ModuleObjection, ObjectionTime, Objections};
+pub use resources::entries_by_name;
 pub use software::Software;
 pub use supervisor::SupervisordPaths;
 pub use tls::{

@@ -2,53 +2,76 @@
 //! that only another instance wants would never be made, and would be deleted as undeclared.
 
 use super::draft::InstanceDraft;
+use super::render::Renderer;
 use super::{DesiredService, Instance};
 use crate::diag::{Code, Diag, Diagnostics};
 use crate::model::{InstanceId, NamedNodes, Resource, ServiceSetting};
-use serde_json::Value;
+use serde_json::{Map, Value};
 use std::collections::BTreeMap;
 
-/// Reports each resource for which the instances of a service want different entries.
+const SAME_ENTRIES: &str =
+    "declare the same entries for all instances, or give a role with others a service=\"NAME\" of its own";
+
+/// Reports each resource whose entries can't be evaluated, or differ between the instances of a service.
 pub(super) fn check_agreement(
     service: &DesiredService,
     instances: &BTreeMap<InstanceId, Instance>,
     drafts: &BTreeMap<InstanceId, InstanceDraft<'_>>,
     mistakes: &mut Diagnostics,
 ) {
-    let members: Vec<&Instance> = service.instances.iter().filter_map(|id| instances.get(id)).collect();
-    if members.len() < 2 {
-        return;
-    }
     for resource in &service.module.resources {
-        let mut wishes = members.iter().filter_map(|instance| Some((instance, wanted(resource, instance)?)));
-        let Some((first, of_first)) = wishes.next() else { continue };
-        let differing_entry = |(other, of_other): (_, BTreeMap<String, Value>)| {
-            let name =
-                of_first.keys().chain(of_other.keys()).find(|name| of_first.get(*name) != of_other.get(*name))?;
-            Some((other, name.clone()))
-        };
-        let Some((other, entry)) = wishes.find_map(differing_entry) else { continue };
-        let Some(draft) = drafts.get(&other.id) else { continue };
-        let message = format!("{} and {} differ in the entry `{entry}` of their {}", first.id, other.id, resource.name);
-        let diag = Diag::at(Code::Unsupported, draft.role.span, message).label("a service has one set of them");
-        let help =
-            "declare the same entries for all instances, or give a role with others a service=\"NAME\" of its own";
-        mistakes.push(diag.help(help).by_rule(resource.wanted.0.span));
+        let mut first: Option<(&InstanceId, Map<String, Value>)> = None;
+        for instance in service.instances.iter().filter_map(|id| instances.get(id)) {
+            let mut renderer = Renderer::new(&instance.context, None, instance.id.to_string(), mistakes);
+            match renderer.holds(resource.when.as_ref()) {
+                Some(true) => {}
+                Some(false) => continue,
+                None => break,
+            }
+            let Some(entries) = wanted(resource, &mut renderer) else { break };
+            let Some((first, of_first)) = &first else {
+                first = Some((&instance.id, entries));
+                continue;
+            };
+            let differs = |name: &&String| of_first.get(*name) != entries.get(*name);
+            if let Some(entry) = of_first.keys().chain(entries.keys()).find(differs) {
+                let place = drafts.get(&instance.id).map_or(resource.span, |draft| draft.role.span);
+                let message =
+                    format!("{first} and {} differ in the entry `{entry}` of their {}", instance.id, resource.name);
+                let diag = Diag::at(Code::Unsupported, place, message).label("a service has one set of them");
+                mistakes.push(diag.help(SAME_ENTRIES).by_rule(resource.wanted.0.span));
+                break;
+            }
+        }
     }
 }
 
-/// The entries by name. `None` if the instance lacks the resource, or after a mistake, which reading the resource reports.
-fn wanted(resource: &Resource, instance: &Instance) -> Option<BTreeMap<String, Value>> {
-    let context = &instance.context;
-    if !resource.when.as_ref().map_or(Ok(true), |when| context.eval_bool(&when.0)).ok()? {
-        return None;
-    }
-    let Value::Array(rows) = context.eval(&resource.wanted.0).ok()? else { return None };
-    let by_name = |mut row: Value| {
-        forget_declaring_role(&mut row);
-        Some((row.get("name")?.as_str()?.to_owned(), row))
+/// The entries that one instance wants, by name. `None` after a mistake, which is reported.
+fn wanted(resource: &Resource, renderer: &mut Renderer<'_>) -> Option<Map<String, Value>> {
+    let mut list = renderer.value(&resource.wanted)?;
+    forget_declaring_role(&mut list);
+    let report = |why: String| {
+        let help = "give each entry a `name` of its own, such as [{'name': 'first'}]";
+        renderer.report(Diag::at(Code::RenderFailed, resource.wanted.0.span, why).help(help));
     };
-    rows.into_iter().map(by_name).collect()
+    entries_by_name(list, "`wanted`").map_err(report).ok()
+}
+
+/// A list of entries as a map by their names, in the same order. `node` has given the list.
+///
+/// # Errors
+/// When it is no list, an entry has no name, or two have the same.
+pub fn entries_by_name(list: Value, node: &str) -> Result<Map<String, Value>, String> {
+    let wrong_shape = || format!("{node} must give a list of maps, each with a text as its `name`");
+    let Value::Array(rows) = list else { return Err(wrong_shape()) };
+    let mut entries = Map::new();
+    for row in rows {
+        let name = row.get("name").and_then(Value::as_str).ok_or_else(wrong_shape)?.to_owned();
+        if entries.insert(name.clone(), row).is_some() {
+            return Err(format!("{node} has {name} twice"));
+        }
+    }
+    Ok(entries)
 }
 
 /// A shared node is the same entry, whichever role has its line.
@@ -67,7 +90,7 @@ impl Instance {
     /// Whether it can stand for its service when a setting is compared. For a resource, its `when` must not be false.
     pub fn stands_for_service_in(&self, setting: &ServiceSetting) -> bool {
         let when = setting.when.as_ref().filter(|_| setting.entries.is_some());
-        // A condition that fails is reported when the setting is read.
+        // A condition that fails has refused the declaration.
         when.is_none_or(|when| self.context.eval_bool(&when.0).unwrap_or(true))
     }
 }

@@ -2,6 +2,7 @@
 
 use super::scope::ProbeScope;
 use super::source::ProbeSource;
+use crate::desired::entries_by_name;
 use crate::expr::{Context, ExprError};
 use crate::inventory::printable;
 use crate::model::{EntryState, Expr, Probe, Resource, ResourceEntries, ServiceSetting};
@@ -99,7 +100,7 @@ async fn differences(
     let present = match context.eval(&setting.read.value.0) {
         Ok(Value::Null) => return Ok(None),
         Ok(Value::Object(present)) => present,
-        Ok(rows @ Value::Array(_)) => by_name(rows, "`value` of `read`").map_err(|why| unreadable(&why))?,
+        Ok(rows @ Value::Array(_)) => entries_by_name(rows, "`value` of `read`").map_err(|why| unreadable(&why))?,
         Ok(_) => return Err(unreadable("`value` of `read` must give a list of them, a map by name, or `none`")),
         Err(error) => return Err(unreadable(&format!("`value` of `read` fails: {error}"))),
     };
@@ -108,20 +109,6 @@ async fn differences(
         ResourceEntries::Undeclared(resource) => ResourceState { resource, context, present }.undeclared(),
     };
     compared.map(Some).map_err(|why| unreadable(&why))
-}
-
-/// A list of entries as a map by their names, in the same order. `node` has given the list.
-fn by_name(list: Value, node: &str) -> Result<Map<String, Value>, String> {
-    let wrong_shape = || format!("{node} must give a list of maps, each with a text as its `name`");
-    let Value::Array(rows) = list else { return Err(wrong_shape()) };
-    let mut entries = Map::new();
-    for row in rows {
-        let name = row.get("name").and_then(Value::as_str).ok_or_else(wrong_shape)?.to_owned();
-        if entries.insert(name.clone(), row).is_some() {
-            return Err(format!("{node} has {name} twice"));
-        }
-    }
-    Ok(entries)
 }
 
 /// A resource, and the entries that its service has.
@@ -160,7 +147,7 @@ impl ResourceState<'_> {
 
     /// The declared entries by their names.
     fn wanted(&self) -> Result<Map<String, Value>, String> {
-        by_name(
+        entries_by_name(
             self.context.eval(&self.resource.wanted.0).map_err(|error| format!("`wanted` fails: {error}"))?,
             "`wanted`",
         )

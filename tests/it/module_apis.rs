@@ -138,6 +138,19 @@ fn no_voter_joins_while_one_that_has_lost_its_data_stays_down() {
 }
 
 #[test]
+fn entries_that_can_not_be_evaluated_for_one_instance_refuse_the_declaration() {
+    let assert_refused = |old: &str, new: &str, says: &str| {
+        let case = format!(r#"case "it" {{ roles {{ mailer on="node[1-2]" {{ queue "a"; }} }}; refused "{says}"; }}"#);
+        assert_passes("mailer", &module_of_guide("mailer").replace(old, new), &case);
+    };
+    let on_node2 = |entries: &str| format!("wanted \"queue if host.name == 'node1' else {entries}\"");
+    assert_refused("wanted \"queue\"", &on_node2("[{'name': 'b', 'size': host.name + 1}]"), "can't be evaluated");
+    assert_refused("wanted \"queue\"", &on_node2("['b']"), "must give a list of maps");
+    assert_refused("wanted \"queue\"", &on_node2("queue + queue"), "has a twice");
+    assert_refused("\"queues\" {", "\"queues\" when=\"host.name == 'node1' or host.name + 1\" {", "can't be evaluated");
+}
+
+#[test]
 fn roles_of_one_service_must_want_the_same_entries() {
     let roles =
         r#"roles { mailer "one" on="node1" { queue "a"; }; mailer "two" on="node2" { port 8001; queue "b"; } }"#;

@@ -36,7 +36,7 @@ pub use engine::{Context, SharedValue};
 pub use error::{ExprError, ExprErrorKind};
 pub use functions::{loopback, url_host};
 pub use included::with_included;
-pub use named::{NamedExpression, on_one_line, with_named};
+pub use named::{NamedExpression, on_one_line, with_named, with_renamed};
 pub use pieces::RenderedPiece;
 pub use secret_filters::names_of_secrets;
 pub use variables::{attribute_paths, own_variables};

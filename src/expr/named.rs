@@ -52,6 +52,17 @@ pub fn with_named(text: &str, template: bool, find: FindNamed<'_, '_>) -> Result
     Ok(made + &text[done..])
 }
 
+/// An expression in which the variables that `new_name` knows have their new names.
+///
+/// # Errors
+/// When the text grows too long.
+pub fn with_renamed<'a>(text: &str, new_name: impl Fn(&str) -> Option<&'a str>) -> Result<String, String> {
+    let needs = const { &BTreeSet::new() };
+    with_named(text, false, &|name| {
+        Some(NamedExpression { text: new_name(name)?, parameters: &[], needs, stands_alone: true })
+    })
+}
+
 /// An expression with these arguments in place of its parameters.
 fn called(named: NamedExpression<'_>, arguments: &[&str], find: FindNamed<'_, '_>) -> Result<String, String> {
     let arguments = arguments.iter().map(|argument| with_named(argument.trim(), false, find));

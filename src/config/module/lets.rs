@@ -40,11 +40,8 @@ pub(super) struct Let {
 impl Let {
     /// The same with other names for some of the variables that it needs.
     fn with_renamed(&self, new_names: &BTreeMap<&str, String>) -> Result<Self, String> {
-        let new_name = |name: &str| {
-            let (text, needs) = (new_names.get(name)?, const { &BTreeSet::new() });
-            Some(NamedExpression { text, parameters: &[], needs, stands_alone: true })
-        };
-        let expression = self.expression.as_ref().map(|text| expr::with_named(text, false, &new_name)).transpose()?;
+        let new_name = |name: &str| new_names.get(name).map(String::as_str);
+        let expression = self.expression.as_ref().map(|text| expr::with_renamed(text, new_name)).transpose()?;
         let needs = self.needs.iter().map(|need| new_names.get(need.as_str()).unwrap_or(need).clone()).collect();
         Ok(Self { expression, needs, ..self.clone() })
     }

@@ -9,7 +9,7 @@ use crate::config::read::report::shown;
 use crate::config::read::values::{ExpectedValue, FromKdl};
 use crate::config::read::{Child, Cx, Kind, arg, child, parts, text};
 use crate::diag::{Code, Diag, Spanned};
-use crate::expr::{self, NamedExpression};
+use crate::expr;
 use crate::primitives::Name;
 use indexmap::IndexMap;
 use std::cell::Cell;
@@ -150,11 +150,8 @@ impl WrittenLet {
         for parameter in self.parameters.iter_mut().filter(|parameter| variables.contains(parameter.as_str())) {
             // No parameter or `let` begins like this.
             let renamed = format!("_{parameter}");
-            let needs = const { &BTreeSet::new() };
-            let new_name = NamedExpression { text: &renamed, parameters: &[], needs, stands_alone: true };
-            let Ok(text) = expr::with_named(&self.text, false, &|name| (name == parameter).then_some(new_name)) else {
-                continue;
-            };
+            let new_name = |name: &str| (name == parameter).then_some(renamed.as_str());
+            let Ok(text) = expr::with_renamed(&self.text, new_name) else { continue };
             self.text = placeless(text, &self.text, false);
             used.remove(parameter.as_str());
             used.insert(renamed.clone());

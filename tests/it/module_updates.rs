@@ -8,10 +8,19 @@ use es_cluster::config::{self, Files, KnownModules, ModuleSearchPath};
 use es_cluster::desired::Platform;
 use es_cluster::diag::Sources;
 use es_cluster::plan::{PlanInput, PlanOptions, plan};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-/// The modules that have been mended since the release in a way that needs a restart.
-const RESTARTED: [&str; 5] = ["alertmanager", "indexer", "kafka", "shipper", "zookeeper"];
+/// The files that have been mended since the release in a way that needs a restart, with their modules.
+const RESTARTED_FOR: [&str; 8] = [
+    "alertmanager: check.sh",
+    "alertmanager: launch",
+    "alertmanager: start.sh",
+    "indexer: index.yaml",
+    "kafka: broker-password",
+    "kafka: launch",
+    "shipper: index.yaml",
+    "zookeeper: launch",
+];
 
 /// The cluster file of a module's case.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
@@ -58,17 +67,19 @@ fn declarations(folder: &str, modules: &KnownModules) -> BTreeSet<CaseDeclaratio
     found
 }
 
-/// The instances that the plan from one platform to another stops: the module of each, and the files that differ.
-fn stopped(running: &Platform, declared: &Platform) -> Vec<(String, Vec<String>)> {
+/// Why the plan from one platform to another stops instances: `MODULE: FILE` for each file that differs.
+fn causes_of_stops(running: &Platform, declared: &Platform) -> Vec<String> {
     let input = PlanInput { platform: declared, inventory: &converged(running), options: &PlanOptions::default() };
     let (plan, _) = plan(&input);
-    let stopping = plan.rolls().filter(|(_, roll)| roll.stops());
-    let described = stopping.map(|(_, roll)| {
+    let mut causes = Vec::new();
+    for (_, roll) in plan.rolls().filter(|(_, roll)| roll.stops()) {
         let (old, new) = (&running.declared[&roll.instance], &declared.declared[&roll.instance]);
         let changed = new.files.iter().filter(|file| old.files.iter().all(|old| old.sha256 != file.sha256));
-        (new.module.name.to_string(), changed.map(|file| file.path().to_owned()).collect())
-    });
-    described.collect()
+        let changed: Vec<_> = changed.map(|file| format!("{}: {}", new.module.name.value, file.path())).collect();
+        assert!(!changed.is_empty(), "{} is stopped, and has no new file", roll.instance);
+        causes.extend(changed);
+    }
+    causes
 }
 
 #[test]
@@ -77,18 +88,18 @@ fn an_update_restarts_only_the_services_whose_files_have_changed() {
     let release = release(THIRD_RELEASE);
     let folder = release.path().join("modules").display().to_string();
     let pinned = KnownModules::read(&DiskFiles, &folder);
-    let (mut compared, mut changed_files) = (0, BTreeMap::<String, BTreeSet<String>>::new());
-    for declaration in declarations(&folder, &pinned) {
+    let (all, mut skipped, mut causes) = (declarations(&folder, &pinned), 0, BTreeSet::new());
+    for declaration in &all {
         // Some declarations need what their case says about the software.
-        let Ok(running) = expanded_with(&pinned, &declaration, &declaration.path()) else { continue };
-        let updated = expanded_with(&SHIPPED, &declaration, &declaration.path());
+        let Ok(running) = expanded_with(&pinned, declaration, &declaration.path()) else {
+            skipped += 1;
+            continue;
+        };
+        let updated = expanded_with(&SHIPPED, declaration, &declaration.path());
         let updated = updated.unwrap_or_else(|mistakes| panic!("{}\n{mistakes}", declaration.text));
-        for (module, files) in stopped(&running, &updated) {
-            changed_files.entry(module).or_default().extend(files);
-        }
-        compared += 1;
+        causes.extend(causes_of_stops(&running, &updated));
     }
-    println!("{compared} declarations; the restarts are for {changed_files:?}");
-    assert!(compared > 500, "{compared}");
-    assert_eq!(changed_files.keys().collect::<Vec<_>>(), RESTARTED);
+    println!("{skipped} of {} declarations are skipped", all.len());
+    assert!(all.len() > 900 && skipped < all.len() / 50);
+    assert_eq!(causes.iter().collect::<Vec<_>>(), RESTARTED_FOR);
 }

@@ -3,6 +3,9 @@
 use include_dir::{Dir, include_dir};
 use std::process::ExitCode;
 
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 static MODULES: Dir<'static> = include_dir!("$CARGO_MANIFEST_DIR/modules");
 static DOCS: Dir<'static> = include_dir!("$CARGO_MANIFEST_DIR/docs");
 

@@ -51,7 +51,7 @@ fn wanted(resource: &Resource, renderer: &mut Renderer<'_>) -> Option<Map<String
     let mut list = renderer.value(&resource.wanted)?;
     forget_declaring_role(&mut list);
     let report = |why: String| {
-        let help = "give each entry a `name` of its own, such as [{'name': 'first'}]";
+        let help = "write a list in which each entry has a `name` of its own: [{'name': 'a'}, {'name': 'b'}]";
         renderer.report(Diag::at(Code::RenderFailed, resource.wanted.0.span, why).help(help));
     };
     entries_by_name(list, "`wanted`").map_err(report).ok()
@@ -68,7 +68,7 @@ pub fn entries_by_name(list: Value, node: &str) -> Result<Map<String, Value>, St
     for row in rows {
         let name = row.get("name").and_then(Value::as_str).ok_or_else(wrong_shape)?.to_owned();
         if entries.insert(name.clone(), row).is_some() {
-            return Err(format!("{node} has {name} twice"));
+            return Err(format!("{node} has two entries named `{name}`"));
         }
     }
     Ok(entries)

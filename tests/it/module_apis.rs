@@ -31,7 +31,7 @@ fn an_answer_that_can_not_be_compared_is_never_taken_for_no_difference() {
     let cases = [
         case(r#""{}" status=500"#, "500"),
         case(r#""[1]""#, "must give a list of maps"),
-        case(r##"#"[{"name": "a"}, {"name": "a"}]"#"##, "has a twice"),
+        case(r##"#"[{"name": "a"}, {"name": "a"}]"#"##, "has two entries named `a`"),
         case(r#""null""#, "has no API for its queues yet"),
         case(r##"#"{"a": null, "b": null}"#"##, "can't be compared"),
     ];
@@ -146,8 +146,15 @@ fn entries_that_can_not_be_evaluated_for_one_instance_refuse_the_declaration() {
     let on_node2 = |entries: &str| format!("wanted \"queue if host.name == 'node1' else {entries}\"");
     assert_refused("wanted \"queue\"", &on_node2("[{'name': 'b', 'size': host.name + 1}]"), "can't be evaluated");
     assert_refused("wanted \"queue\"", &on_node2("['b']"), "must give a list of maps");
-    assert_refused("wanted \"queue\"", &on_node2("queue + queue"), "has a twice");
+    assert_refused("wanted \"queue\"", &on_node2("queue + queue"), "has two entries named `a`");
     assert_refused("\"queues\" {", "\"queues\" when=\"host.name == 'node1' or host.name + 1\" {", "can't be evaluated");
+}
+
+#[test]
+fn the_entries_of_a_single_instance_are_checked_too() {
+    let module = module_of_guide("mailer").replace("wanted \"queue\"", "wanted \"[{'name': 'a' | mark}]\"");
+    let case = r#"case "it" { roles { mailer on="node1"; }; refused "`mark` and `reveal` are for `same`"; }"#;
+    assert_passes("mailer", &module, case);
 }
 
 #[test]

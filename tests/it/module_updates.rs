@@ -7,12 +7,12 @@ use es_cluster::cli::files::DiskFiles;
 use es_cluster::config::{self, Files, KnownModules, ModuleSearchPath};
 use es_cluster::desired::Platform;
 use es_cluster::diag::Sources;
+use es_cluster::model::OnChange;
 use es_cluster::plan::{PlanInput, PlanOptions, plan};
 use std::collections::BTreeSet;
 
 /// The files that have been mended since the release in a way that needs a restart, with their modules.
-const RESTARTED_FOR: [&str; 8] = [
-    "alertmanager: check.sh",
+const RESTARTED_FOR: [&str; 7] = [
     "alertmanager: launch",
     "alertmanager: start.sh",
     "indexer: index.yaml",
@@ -67,16 +67,17 @@ fn declarations(folder: &str, modules: &KnownModules) -> BTreeSet<CaseDeclaratio
     found
 }
 
-/// Why the plan from one platform to another stops instances: `MODULE: FILE` for each file that differs.
+/// Why the plan from one platform to another stops instances: `MODULE: FILE` for each new file that needs a restart.
 fn causes_of_stops(running: &Platform, declared: &Platform) -> Vec<String> {
     let input = PlanInput { platform: declared, inventory: &converged(running), options: &PlanOptions::default() };
     let (plan, _) = plan(&input);
     let mut causes = Vec::new();
     for (_, roll) in plan.rolls().filter(|(_, roll)| roll.stops()) {
         let (old, new) = (&running.declared[&roll.instance], &declared.declared[&roll.instance]);
-        let changed = new.files.iter().filter(|file| old.files.iter().all(|old| old.sha256 != file.sha256));
+        let restarting = new.files.iter().filter(|file| file.on_change == OnChange::Restart);
+        let changed = restarting.filter(|file| old.files.iter().all(|old| old.sha256 != file.sha256));
         let changed: Vec<_> = changed.map(|file| format!("{}: {}", new.module.name.value, file.path())).collect();
-        assert!(!changed.is_empty(), "{} is stopped, and has no new file", roll.instance);
+        assert!(!changed.is_empty(), "{} is stopped, and no file is the cause", roll.instance);
         causes.extend(changed);
     }
     causes

@@ -12,11 +12,10 @@ use es_cluster::plan::{PlanInput, PlanOptions, plan};
 use std::collections::BTreeSet;
 
 /// The files that have been mended since the release in a way that needs a restart, with their modules.
-const RESTARTED_FOR: [&str; 7] = [
+const RESTARTED_FOR: [&str; 6] = [
     "alertmanager: launch",
     "alertmanager: start.sh",
     "indexer: index.yaml",
-    "kafka: broker-password",
     "kafka: launch",
     "shipper: index.yaml",
     "zookeeper: launch",
@@ -89,18 +88,15 @@ fn an_update_restarts_only_the_services_whose_files_have_changed() {
     let release = release(THIRD_RELEASE);
     let folder = release.path().join("modules").display().to_string();
     let pinned = KnownModules::read(&DiskFiles, &folder);
-    let (all, mut skipped, mut causes) = (declarations(&folder, &pinned), 0, BTreeSet::new());
-    for declaration in &all {
-        // Some declarations need what their case says about the software.
-        let Ok(running) = expanded_with(&pinned, declaration, &declaration.path()) else {
-            skipped += 1;
-            continue;
+    let declarations = declarations(&folder, &pinned);
+    assert!(declarations.len() > 900, "{}", declarations.len());
+    let mut causes = BTreeSet::new();
+    for declaration in &declarations {
+        let rendered_with = |modules: &KnownModules| {
+            let platform = expanded_with(modules, declaration, &declaration.path());
+            platform.unwrap_or_else(|mistakes| panic!("{}\n{mistakes}", declaration.text))
         };
-        let updated = expanded_with(&SHIPPED, declaration, &declaration.path());
-        let updated = updated.unwrap_or_else(|mistakes| panic!("{}\n{mistakes}", declaration.text));
-        causes.extend(causes_of_stops(&running, &updated));
+        causes.extend(causes_of_stops(&rendered_with(&pinned), &rendered_with(&SHIPPED)));
     }
-    println!("{skipped} of {} declarations are skipped", all.len());
-    assert!(all.len() > 900 && skipped < all.len() / 50);
     assert_eq!(causes.iter().collect::<Vec<_>>(), RESTARTED_FOR);
 }

@@ -5,8 +5,9 @@ use super::draft::InstanceDraft;
 use super::render::Renderer;
 use super::{DesiredService, Instance};
 use crate::diag::{Code, Diag, Diagnostics};
+use crate::expr::COMPLETE;
 use crate::model::{InstanceId, NamedNodes, Resource, ServiceSetting};
-use serde_json::{Map, Value};
+use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 
 const SAME_ENTRIES: &str =
@@ -22,7 +23,8 @@ pub(super) fn check_agreement(
     for resource in &service.module.resources {
         let mut first: Option<(&InstanceId, Map<String, Value>)> = None;
         for instance in service.instances.iter().filter_map(|id| instances.get(id)) {
-            let mut renderer = Renderer::new(&instance.context, None, instance.id.to_string(), mistakes);
+            let context = instance.context.with(&json!({ COMPLETE: true }));
+            let mut renderer = Renderer::new(&context, None, instance.id.to_string(), mistakes);
             match renderer.holds(resource.when.as_ref()) {
                 Some(true) => {}
                 Some(false) => continue,
@@ -54,7 +56,14 @@ fn wanted(resource: &Resource, renderer: &mut Renderer<'_>) -> Option<Map<String
         let help = "write a list in which each entry has a `name` of its own: [{'name': 'a'}, {'name': 'b'}]";
         renderer.report(Diag::at(Code::RenderFailed, resource.wanted.0.span, why).help(help));
     };
-    entries_by_name(list, "`wanted`").map_err(report).ok()
+    let with_names = |entries: Map<String, Value>| {
+        if entries.contains_key("") {
+            Err("`wanted` has an entry with an empty `name`".to_owned())
+        } else {
+            Ok(entries)
+        }
+    };
+    entries_by_name(list, "`wanted`").and_then(with_names).map_err(report).ok()
 }
 
 /// A list of entries as a map by their names, in the same order. `node` has given the list.
@@ -62,10 +71,12 @@ fn wanted(resource: &Resource, renderer: &mut Renderer<'_>) -> Option<Map<String
 /// # Errors
 /// When it is no list, an entry has no name, or two have the same.
 pub fn entries_by_name(list: Value, node: &str) -> Result<Map<String, Value>, String> {
-    let wrong_shape = || format!("{node} must give a list of maps, each with a text as its `name`");
-    let Value::Array(rows) = list else { return Err(wrong_shape()) };
+    // The messages show no value: an answer may have credentials.
+    let Value::Array(rows) = list else { return Err(format!("{node} must give a list of maps, and gives no list")) };
     let mut entries = Map::new();
-    for row in rows {
+    for (index, row) in rows.into_iter().enumerate() {
+        let fault = if row.is_object() { "has no text as its `name`" } else { "is no map" };
+        let wrong_shape = || format!("{node} must give a list of maps, and entry {} {fault}", index + 1);
         let name = row.get("name").and_then(Value::as_str).ok_or_else(wrong_shape)?.to_owned();
         if entries.insert(name.clone(), row).is_some() {
             return Err(format!("{node} has two entries named `{name}`"));

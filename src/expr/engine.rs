@@ -3,7 +3,9 @@
 use super::bounded::{BoundedText, MAX_OUTPUT, to_json};
 use super::compiled::{ByText, CompiledTemplate};
 use super::few_names::few_names;
-use super::{ExprError, ExprErrorKind, each_row, functions, rows, scan, secret_filters, table_filters, text_filters};
+use super::{
+    ExprError, ExprErrorKind, complete, each_row, functions, rows, scan, secret_filters, table_filters, text_filters,
+};
 use minijinja::syntax::SyntaxConfig;
 use minijinja::value::{Enumerator, Object, ObjectRepr, Serde};
 use minijinja::{AutoEscape, Environment, Expression, UndefinedBehavior, Value};
@@ -183,8 +185,10 @@ impl Context {
     pub fn eval(&self, text: &str) -> Result<serde_json::Value, ExprError> {
         let value = self.value_of(text)?;
         // `to_json` limits the size: a short expression can describe a list without a practical end.
-        serde_json::from_slice(&to_json(&value, self.output_limit())?)
-            .map_err(|error| ExprError::failed(&format!("the result is not data: {error}")))
+        let json = to_json(&value, self.output_limit())?;
+        complete::check(&value, |name| self.names.get_attr(name).ok())
+            .map_err(|why| ExprError { kind: ExprErrorKind::Undefined, ..ExprError::failed(&why) })?;
+        serde_json::from_slice(&json).map_err(|error| ExprError::failed(&format!("the result is not data: {error}")))
     }
 
     /// Evaluates an expression for its truth, see [`super::eval_bool`].

@@ -40,7 +40,7 @@ impl ExprError {
     }
 
     pub(super) fn failed(what: &str) -> Self {
-        Self { kind: ExprErrorKind::Failed, message: what.to_owned(), line: None, range: None }
+        Self { kind: ExprErrorKind::Failed, message: one_line(what), line: None, range: None }
     }
 
     pub(super) fn from_engine(error: &minijinja::Error) -> Self {

@@ -1,6 +1,6 @@
 //! The functions and filters that modules may use beside minijinja's own; `docs/module-expressions.md` lists them.
 
-use super::bounded;
+use super::{bounded, complete};
 use crate::primitives::{Digest, Version};
 use core::net::{IpAddr, Ipv6Addr};
 use minijinja::value::{Serde, ValueKind};
@@ -119,12 +119,17 @@ fn whole(value: &Value, unit: i64, name: &str) -> Result<i64, Error> {
 /// What the engine writes for the value of a tag.
 pub(super) fn output(state: &State, value: &Value) -> Result<String, Error> {
     if value.is_safe() || value.is_undefined() || value.is_none() || !renders_pieces(state) {
-        return text(value);
+        let written = text(value)?;
+        return check_complete(state, value).map(|()| written);
     }
     if value.as_str().is_some_and(|text| text.contains(MARK)) {
         return Err(failed("a value has a NUL character, or is the output of a macro; neither can be escaped".into()));
     }
     Ok(format!("{MARK}{}{MARK}", json(value)?))
+}
+
+fn check_complete(state: &State, value: &Value) -> Result<(), Error> {
+    complete::check(value, |name| state.lookup(name)).map_err(|why| Error::new(ErrorKind::UndefinedError, why))
 }
 
 fn renders_pieces(state: &State) -> bool {
@@ -165,6 +170,7 @@ fn json(value: &Value) -> Result<String, Error> {
 fn to_json(state: &State, value: &Value) -> Result<Value, Error> {
     let json = json(value)?;
     state.consume_fuel(json.len() as u64 / 16)?;
+    check_complete(state, value)?;
     if !renders_pieces(state) {
         return Ok(json.into());
     }

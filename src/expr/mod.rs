@@ -6,6 +6,7 @@
 
 mod bounded;
 mod compiled;
+mod complete;
 mod data;
 mod each_row;
 mod engine;
@@ -31,6 +32,7 @@ mod variables;
 mod watch;
 
 pub use bounded::MAX_OUTPUT;
+pub use complete::COMPLETE;
 pub use data::RowShape;
 pub use engine::{Context, SharedValue};
 pub use error::{ExprError, ExprErrorKind};

@@ -3,7 +3,7 @@
 use super::scope::ProbeScope;
 use super::source::ProbeSource;
 use crate::desired::entries_by_name;
-use crate::expr::{Context, ExprError};
+use crate::expr::{COMPLETE, Context, ExprError};
 use crate::inventory::printable;
 use crate::model::{EntryState, Expr, Probe, Resource, ResourceEntries, ServiceSetting};
 use serde_json::{Map, Value, json};
@@ -73,6 +73,7 @@ async fn send(
     let at_once = if resource.together { differences.len().max(1) } else { 1 };
     for chunk in differences.chunks(at_once) {
         let mut scope = scope.clone();
+        scope.names.insert(COMPLETE.to_owned(), true.into());
         scope.names.insert("rows".to_owned(), chunk.iter().map(|one| one.row.clone()).collect());
         let only = chunk.first().filter(|_| !resource.together);
         if let Some(only) = only {

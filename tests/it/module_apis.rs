@@ -145,9 +145,28 @@ fn entries_that_can_not_be_evaluated_for_one_instance_refuse_the_declaration() {
     };
     let on_node2 = |entries: &str| format!("wanted \"queue if host.name == 'node1' else {entries}\"");
     assert_refused("wanted \"queue\"", &on_node2("[{'name': 'b', 'size': host.name + 1}]"), "can't be evaluated");
-    assert_refused("wanted \"queue\"", &on_node2("['b']"), "must give a list of maps");
+    assert_refused(
+        "wanted \"queue\"",
+        &on_node2("[{'name': 'a', 'size': host.nope}]"),
+        "`[0].size` of the result is undefined",
+    );
+    assert_refused("wanted \"queue\"", &on_node2("queue + ['b']"), "entry 2 is no map");
+    assert_refused("wanted \"queue\"", &on_node2("[{'name': ''}]"), "an empty `name`");
     assert_refused("wanted \"queue\"", &on_node2("queue + queue"), "has two entries named `a`");
     assert_refused("\"queues\" {", "\"queues\" when=\"host.name == 'node1' or host.name + 1\" {", "can't be evaluated");
+}
+
+#[test]
+fn a_request_with_an_undefined_value_is_not_sent() {
+    let case = r#"case "it" {
+        roles { mailer on="node1" { queue "a"; } }
+        answer "GET /queues" "{}"
+        answer "POST /queues"
+        writes "queues" value=1 holds=#false says="`size` of the result is undefined" { lacks "POST"; }
+    }"#;
+    let misspelt = module_of_guide("mailer").replace("'size': row.size", "'size': row.sise");
+    assert_passes("mailer", &misspelt, case);
+    assert_passes("mailer", &misspelt.replace("{{ entry(row) }}", "{{ entry(row) | tojson }}"), case);
 }
 
 #[test]

@@ -5,6 +5,7 @@
 
 use super::ExprError;
 use super::compiled::CompiledTemplate;
+use super::complete::COMPLETE;
 use super::few_names::few_names;
 use super::secret_filters::MARKS;
 use super::table::Table;
@@ -102,8 +103,9 @@ fn evaluate(
     // One loop for all rows, so that the engine counts the work of all of them together.
     let source = format!("{{% for {parameter} in _rows %}}{{{{ _keep({parameter}, ({text})) }}}}{{% endfor %}}");
     let compiled = compile(&source).map_err(|error| failed(&error.message))?;
-    let marks = state.lookup(MARKS).unwrap_or_default();
-    let own = few_names([("_rows", rows.clone()), ("_keep", keep), (DEPTH, Value::from(depth + 1)), (MARKS, marks)]);
+    let inherited = [MARKS, COMPLETE].map(|name| (name, state.lookup(name).unwrap_or_default()));
+    let of_loop = [("_rows", rows.clone()), ("_keep", keep), (DEPTH, Value::from(depth + 1))];
+    let own = few_names(of_loop.into_iter().chain(inherited));
     let context = minijinja::value::merge_maps([names.clone(), own]);
     // A place in this loop is no place in the module's text, so the error is made anew.
     let without_place = |error: Error| Error::new(error.kind(), error.detail().unwrap_or("it fails").to_owned());

@@ -119,13 +119,18 @@ fn whole(value: &Value, unit: i64, name: &str) -> Result<i64, Error> {
 /// What the engine writes for the value of a tag.
 pub(super) fn output(state: &State, value: &Value) -> Result<String, Error> {
     if value.is_safe() || value.is_undefined() || value.is_none() || !renders_pieces(state) {
-        let written = text(value)?;
-        return check_complete(state, value).map(|()| written);
+        return complete_text(state, value);
     }
     if value.as_str().is_some_and(|text| text.contains(MARK)) {
         return Err(failed("a value has a NUL character, or is the output of a macro; neither can be escaped".into()));
     }
     Ok(format!("{MARK}{}{MARK}", json(value)?))
+}
+
+fn complete_text(state: &State, value: &Value) -> Result<String, Error> {
+    let written = text(value)?;
+    check_complete(state, value)?;
+    Ok(written)
 }
 
 fn check_complete(state: &State, value: &Value) -> Result<(), Error> {
@@ -154,11 +159,11 @@ pub(super) fn text(value: &Value) -> Result<String, Error> {
     }
 }
 
-fn string(value: &Value) -> Result<String, Error> {
+fn string(state: &State, value: &Value) -> Result<String, Error> {
     if value.is_undefined() {
         return Err(Error::new(ErrorKind::UndefinedError, "the value is undefined"));
     }
-    text(value)
+    complete_text(state, value)
 }
 
 fn json(value: &Value) -> Result<String, Error> {

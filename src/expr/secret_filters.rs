@@ -39,7 +39,7 @@ fn is_open(state: &State) -> bool {
 fn entry(state: &State, map: &str, secret: &str) -> Result<Value, Error> {
     let map = state.lookup(map).filter(|map| !map.is_undefined());
     let map = map.ok_or_else(|| {
-        failed("`mark` and `reveal` are for `same` and the requests of a `resource`, or of a setting with differences=#true; see `esplan manual module-settings`")
+        failed("`mark` is for `same` and the requests of a `resource`, and `reveal` for their bodies; see `esplan manual module-settings`")
     })?;
     // The message does not repeat the text, which may be a value.
     let found = map.get_attr(secret).ok().filter(|found| !found.is_undefined());

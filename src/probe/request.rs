@@ -51,8 +51,11 @@ impl ProbeRequest {
             ProbeKind::Http { method, path, body, also } => {
                 let port = port(probe, target)?;
                 let authority = authority(&target.host.address, port);
-                // No message shows a body, so only there `reveal` gives values.
-                let body = body.as_ref().map(|body| render_in(&context.opened(), body)).transpose()?;
+                // No message shows a body, so only there `reveal` gives values. An error may quote one, so the error of
+                // a rendering without them is preferred.
+                let render_open =
+                    |body| render_in(&context.opened(), body).map_err(|error| render(body).err().unwrap_or(error));
+                let body = body.as_ref().map(render_open).transpose()?;
                 let body = body.as_deref().map(Hidden::new);
                 let also = also.as_ref().map(render).transpose()?.map(|path| HttpRequest {
                     method: HttpMethod::Get,

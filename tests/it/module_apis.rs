@@ -165,14 +165,17 @@ fn a_request_with_an_undefined_value_is_not_sent() {
         writes "queues" value=1 holds=#false says="`size` of the result is undefined" { lacks "POST"; }
     }"#;
     let misspelt = module_of_guide("mailer").replace("'size': row.size", "'size': row.sise");
-    assert_passes("mailer", &misspelt, case);
-    assert_passes("mailer", &misspelt.replace("{{ entry(row) }}", "{{ entry(row) | tojson }}"), case);
+    for body in ["entry(row)", "entry(row) | tojson", "entry(row) | string"] {
+        assert_passes("mailer", &misspelt.replace("{{ entry(row) }}", &format!("{{{{ {body} }}}}")), case);
+    }
+    let as_text = misspelt.replace("'es_cluster'}", "'es_cluster'} | tojson");
+    assert_passes("mailer", &as_text.replace("{{ entry(row) }}", "{{ [row] | each(entry) | join }}"), case);
 }
 
 #[test]
 fn the_entries_of_a_single_instance_are_checked_too() {
     let module = module_of_guide("mailer").replace("wanted \"queue\"", "wanted \"[{'name': 'a' | mark}]\"");
-    let case = r#"case "it" { roles { mailer on="node1"; }; refused "`mark` and `reveal` are for `same`"; }"#;
+    let case = r#"case "it" { roles { mailer on="node1"; }; refused "`mark` is for `same`"; }"#;
     assert_passes("mailer", &module, case);
 }
 

@@ -71,6 +71,11 @@ pub(super) fn add_to(engine: &mut Environment<'_>, compile: Compile) {
     });
 }
 
+/// Whether this is the expression of `where` or `each`.
+pub(super) fn is_inside(state: &State) -> bool {
+    state.lookup(DEPTH).is_some_and(|depth| depth.is_true())
+}
+
 /// Each row with the value of the expression for it.
 fn evaluate(
     state: &State,

@@ -3,6 +3,7 @@
 //! A context has `<secret NAME>` in place of a value, and the filters keep it so. Only an *open* context, whose output goes
 //! to a host or a service and nowhere else, gets a value or a hash from them.
 
+use super::each_row;
 use crate::primitives::Digest;
 use minijinja::{Environment, Error, ErrorKind, State, Value};
 use serde_json::Map;
@@ -32,14 +33,20 @@ pub fn names_of_secrets(
     Map::from_iter([(MARKS.to_owned(), marks.into()), (VALUES.to_owned(), values.into())])
 }
 
-fn is_open(state: &State) -> bool {
-    state.lookup(OPEN).is_some_and(|open| open.is_true())
+/// Results of `where` and `each` are kept for later use, so their context is never open. A service would get the name of the
+/// secret as its password.
+fn is_open(state: &State) -> Result<bool, Error> {
+    if each_row::is_inside(state) {
+        return Err(failed("`reveal` and `bcrypt` don't work inside `where` and `each`; use a `for` loop"));
+    }
+    Ok(state.lookup(OPEN).is_some_and(|open| open.is_true()))
 }
 
 fn entry(state: &State, map: &str, secret: &str) -> Result<Value, Error> {
     let map = state.lookup(map).filter(|map| !map.is_undefined());
     let map = map.ok_or_else(|| {
-        failed("`mark` is for `same` and the requests of a `resource`, and `reveal` for their bodies; see `esplan manual module-settings`")
+        failed("`mark` is for `same` and the requests of a `resource` or of a setting with differences=#true, and `reveal` \
+             for their bodies; see `esplan manual module-settings`")
     })?;
     // The message does not repeat the text, which may be a value.
     let found = map.get_attr(secret).ok().filter(|found| !found.is_undefined());
@@ -47,14 +54,14 @@ fn entry(state: &State, map: &str, secret: &str) -> Result<Value, Error> {
 }
 
 fn reveal(state: &State, secret: &str) -> Result<Value, Error> {
-    if is_open(state) { entry(state, VALUES, secret) } else { Ok(secret.into()) }
+    if is_open(state)? { entry(state, VALUES, secret) } else { Ok(secret.into()) }
 }
 
 /// The salt follows from a text, so that a file has the same bytes in each run. bcrypt reads the first 72 bytes of a password.
 fn bcrypt(state: &State, password: &str, salted_with: &str) -> Result<String, Error> {
     // All instances of a role need the same hash.
     static KNOWN: Mutex<BTreeMap<Digest, String>> = Mutex::new(BTreeMap::new());
-    if !is_open(state) {
+    if !is_open(state)? {
         return Ok(format!("<bcrypt of {password}>"));
     }
     let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);

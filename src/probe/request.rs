@@ -42,21 +42,12 @@ impl ProbeRequest {
         context: &Context,
         readers: AnswerReaders<'_>,
     ) -> Result<Self, ProbeError> {
-        let render_in = |context: &Context, template: &Template| {
-            let text = context.render(&template.0);
-            text.map_err(|error| ProbeError::of_module(&error))
-        };
-        let render = |template: &Template| render_in(context, template);
+        let render = |template: &Template| render(template, context);
         Ok(match &probe.kind {
             ProbeKind::Http { method, path, body, also } => {
                 let port = port(probe, target)?;
                 let authority = authority(&target.host.address, port);
-                // No message shows a body, so only there `reveal` gives values. An error may quote one, so the error of
-                // a rendering without them is preferred.
-                let render_open =
-                    |body| render_in(&context.opened(), body).map_err(|error| render(body).err().unwrap_or(error));
-                let body = body.as_ref().map(render_open).transpose()?;
-                let body = body.as_deref().map(Hidden::new);
+                let body = body.as_ref().map(|body| render_body(body, context)).transpose()?;
                 let also = also.as_ref().map(render).transpose()?.map(|path| HttpRequest {
                     method: HttpMethod::Get,
                     authority: authority.clone(),
@@ -189,6 +180,21 @@ const fn method_word(method: HttpMethod) -> &'static str {
         HttpMethod::Patch => "PATCH",
         HttpMethod::Delete => "DELETE",
     }
+}
+
+fn render(template: &Template, context: &Context) -> Result<String, ProbeError> {
+    context.render(&template.0).map_err(|error| ProbeError::of_module(&error))
+}
+
+/// No message shows a body, so only there `reveal` gives values. An error may quote one, so it is never shown either.
+fn render_body(body: &Template, context: &Context) -> Result<Hidden, ProbeError> {
+    if let Ok(text) = context.opened().render(&body.0) {
+        return Ok(Hidden::new(&text));
+    }
+    render(body, context)?;
+    let why =
+        "its body fails with the values of its secrets; check what the module gives to `reveal` and takes from it";
+    Err(ProbeError::Request(why.to_owned()))
 }
 
 /// Reads a JSON object of configuration changes; `null` resets a value.

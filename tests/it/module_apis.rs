@@ -173,6 +173,26 @@ fn a_request_with_an_undefined_value_is_not_sent() {
 }
 
 #[test]
+fn a_body_neither_sends_the_name_of_a_secret_nor_shows_its_hash() {
+    let assert_not_sent = |body: &str, says: &str| {
+        let module = module_of_guide("mailer").replace("{{ entry(row) }}", body);
+        let module = module.replace("'es_cluster'}", "'es_cluster' | bcrypt('salt')}");
+        let case = format!(
+            r#"case "it" {{
+                roles {{ mailer on="node1" {{ queue "a"; }} }}
+                answer "GET /queues" "{{}}"
+                answer "POST /queues"
+                writes "queues" value=1 holds=#false says="{says}" {{ lacks "POST"; }}
+            }}"#
+        );
+        assert_passes("mailer", &module, &case);
+    };
+    assert_not_sent("{{ [row] | each(entry) }}", "don't work inside `where` and `each`");
+    let hash_as_key = "{% set hash = entry(row).owner %}{{ {hash: row.sise} if '$2a$' in hash }}";
+    assert_not_sent(hash_as_key, "its body fails with the values of its secrets");
+}
+
+#[test]
 fn the_entries_of_a_single_instance_are_checked_too() {
     let module = module_of_guide("mailer").replace("wanted \"queue\"", "wanted \"[{'name': 'a' | mark}]\"");
     let case = r#"case "it" { roles { mailer on="node1"; }; refused "`mark` is for `same`"; }"#;

@@ -33,8 +33,8 @@ pub fn names_of_secrets(
     Map::from_iter([(MARKS.to_owned(), marks.into()), (VALUES.to_owned(), values.into())])
 }
 
-/// Results of `where` and `each` are kept for later use, so their context is never open. A service would get the name of the
-/// secret as its password.
+/// Results of `where` and `each` are kept for later use, so their context is never open. Without the error, a service
+/// would get the name of the secret as its password.
 fn is_open(state: &State) -> Result<bool, Error> {
     if each_row::is_inside(state) {
         return Err(failed("`reveal` and `bcrypt` don't work inside `where` and `each`; use a `for` loop"));

@@ -186,7 +186,8 @@ fn render(template: &Template, context: &Context) -> Result<String, ProbeError> 
     context.render(&template.0).map_err(|error| ProbeError::of_module(&error))
 }
 
-/// No message shows a body, so only there `reveal` gives values. An error may quote one, so it is never shown either.
+/// No message shows a body, so only there `reveal` gives values. An error may quote one of them, so only the error
+/// of a rendering without them is shown.
 fn render_body(body: &Template, context: &Context) -> Result<Hidden, ProbeError> {
     if let Ok(text) = context.opened().render(&body.0) {
         return Ok(Hidden::new(&text));

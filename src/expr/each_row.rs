@@ -7,7 +7,7 @@ use super::ExprError;
 use super::compiled::CompiledTemplate;
 use super::complete::COMPLETE;
 use super::few_names::few_names;
-use super::secret_filters::MARKS;
+use super::secret_filters::{IN_ROW, MARKS};
 use super::table::Table;
 use minijinja::value::{Object, ValueKind};
 use minijinja::{Environment, Error, ErrorKind, State, Value};
@@ -71,11 +71,6 @@ pub(super) fn add_to(engine: &mut Environment<'_>, compile: Compile) {
     });
 }
 
-/// Whether this is the expression of `where` or `each`.
-pub(super) fn is_inside(state: &State) -> bool {
-    state.lookup(DEPTH).is_some_and(|depth| depth.is_true())
-}
-
 /// Each row with the value of the expression for it.
 fn evaluate(
     state: &State,
@@ -109,7 +104,7 @@ fn evaluate(
     let source = format!("{{% for {parameter} in _rows %}}{{{{ _keep({parameter}, ({text})) }}}}{{% endfor %}}");
     let compiled = compile(&source).map_err(|error| failed(&error.message))?;
     let inherited = [MARKS, COMPLETE].map(|name| (name, state.lookup(name).unwrap_or_default()));
-    let of_loop = [("_rows", rows.clone()), ("_keep", keep), (DEPTH, Value::from(depth + 1))];
+    let of_loop = [("_rows", rows.clone()), ("_keep", keep), (DEPTH, Value::from(depth + 1)), (IN_ROW, true.into())];
     let own = few_names(of_loop.into_iter().chain(inherited));
     let context = minijinja::value::merge_maps([names.clone(), own]);
     // A place in this loop is no place in the module's text, so the error is made anew.

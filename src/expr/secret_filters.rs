@@ -3,7 +3,6 @@
 //! A context has `<secret NAME>` in place of a value, and the filters keep it so. Only an *open* context, whose output goes
 //! to a host or a service and nowhere else, gets a value or a hash from them.
 
-use super::each_row;
 use crate::primitives::Digest;
 use minijinja::{Environment, Error, ErrorKind, State, Value};
 use serde_json::Map;
@@ -13,6 +12,7 @@ use std::sync::{Mutex, PoisonError};
 // Names in a context. No template can write them.
 pub(super) const OPEN: &str = "$open";
 pub(super) const MARKS: &str = "$marks";
+pub(super) const IN_ROW: &str = "$in_row";
 const VALUES: &str = "$values";
 
 /// One hash takes about 60 ms. A secret's public mark allows guesses at about the same rate.
@@ -36,7 +36,7 @@ pub fn names_of_secrets(
 /// Results of `where` and `each` are kept for later use, so their context is never open. Without the error, a service
 /// would get the name of the secret as its password.
 fn is_open(state: &State) -> Result<bool, Error> {
-    if each_row::is_inside(state) {
+    if state.lookup(IN_ROW).is_some_and(|in_row| in_row.is_true()) {
         return Err(failed("`reveal` and `bcrypt` don't work inside `where` and `each`; use a `for` loop"));
     }
     Ok(state.lookup(OPEN).is_some_and(|open| open.is_true()))

@@ -21,31 +21,46 @@ pub(super) fn check_agreement(
     mistakes: &mut Diagnostics,
 ) {
     for resource in &service.module.resources {
-        let mut first: Option<(&InstanceId, Map<String, Value>)> = None;
-        for instance in service.instances.iter().filter_map(|id| instances.get(id)) {
-            let context = instance.context.with(&json!({ COMPLETE: true }));
-            let mut renderer = Renderer::new(&context, None, instance.id.to_string(), mistakes);
-            match renderer.holds(resource.when.as_ref()) {
-                Some(true) => {}
-                Some(false) => continue,
-                None => break,
-            }
-            let Some(entries) = wanted(resource, &mut renderer) else { break };
-            let Some((first, of_first)) = &first else {
-                first = Some((&instance.id, entries));
-                continue;
-            };
-            let differs = |name: &&String| of_first.get(*name) != entries.get(*name);
-            if let Some(entry) = of_first.keys().chain(entries.keys()).find(differs) {
-                let place = drafts.get(&instance.id).map_or(resource.span, |draft| draft.role.span);
-                let message =
-                    format!("{first} and {} differ in the entry `{entry}` of their {}", instance.id, resource.name);
-                let diag = Diag::at(Code::Unsupported, place, message).label("a service has one set of them");
-                mistakes.push(diag.help(SAME_ENTRIES).by_rule(resource.wanted.0.span));
-                break;
-            }
+        let instances = service.instances.iter().filter_map(|id| instances.get(id));
+        let Some(Disagreement { first, other, entry }) = first_disagreement(resource, instances, mistakes) else {
+            continue;
+        };
+        let place = drafts.get(other).map_or(resource.span, |draft| draft.role.span);
+        let message = format!("{first} and {other} differ in the entry `{entry}` of their {}", resource.name);
+        let diag = Diag::at(Code::Unsupported, place, message).label("a service has one set of them");
+        mistakes.push(diag.help(SAME_ENTRIES).by_rule(resource.wanted.0.span));
+    }
+}
+
+/// Two instances of a service, and an entry that they don't want alike.
+struct Disagreement<'a> {
+    first: &'a InstanceId,
+    other: &'a InstanceId,
+    entry: String,
+}
+
+/// `None` also after a mistake, which is reported.
+fn first_disagreement<'a>(
+    resource: &Resource,
+    instances: impl Iterator<Item = &'a Instance>,
+    mistakes: &mut Diagnostics,
+) -> Option<Disagreement<'a>> {
+    let mut first = None;
+    for instance in instances {
+        let context = instance.context.with(&json!({ COMPLETE: true }));
+        let mut renderer = Renderer::new(&context, None, instance.id.to_string(), mistakes);
+        if !renderer.holds(resource.when.as_ref())? {
+            continue;
+        }
+        let entries = wanted(resource, &mut renderer)?;
+        let (first, of_first) = &*first.get_or_insert_with(|| (&instance.id, entries.clone()));
+        if let Some(entry) =
+            of_first.keys().chain(entries.keys()).find(|name| of_first.get(*name) != entries.get(*name))
+        {
+            return Some(Disagreement { first, other: &instance.id, entry: entry.clone() });
         }
     }
+    None
 }
 
 /// The entries that one instance wants, by name. `None` after a mistake, which is reported.

@@ -122,12 +122,6 @@ impl Context {
         Self { answer_size: self.answer_size + other.answer_size, ..self.under(other.names.clone()) }
     }
 
-    /// This context for a text that is never shown: in it `reveal` gives values, and `bcrypt` hashes.
-    #[must_use]
-    pub fn opened(&self) -> Self {
-        self.with(&serde_json::json!({ secret_filters::OPEN: true }))
-    }
-
     /// This context with further names, which win over its own.
     #[must_use]
     pub fn with(&self, names: &serde_json::Value) -> Self {

@@ -3,14 +3,16 @@
 //! A context has `<secret NAME>` in place of a value, and the filters keep it so. Only an *open* context, whose output goes
 //! to a host or a service and nowhere else, gets a value or a hash from them.
 
+use super::Context;
 use crate::primitives::Digest;
 use minijinja::{Environment, Error, ErrorKind, State, Value};
-use serde_json::Map;
+use serde_json::{Map, json};
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
 // Names in a context. No template can write them.
-pub(super) const OPEN: &str = "$open";
+const OPEN: &str = "$open";
+const SHOWN: &str = "$shown";
 pub(super) const MARKS: &str = "$marks";
 pub(super) const IN_ROW: &str = "$in_row";
 const VALUES: &str = "$values";
@@ -33,20 +35,47 @@ pub fn names_of_secrets(
     Map::from_iter([(MARKS.to_owned(), marks.into()), (VALUES.to_owned(), values.into())])
 }
 
-/// Results of `where` and `each` are kept for later use, so their context is never open. Without the error, a service
+impl Context {
+    /// This context for a text that is never shown: in it `reveal` gives values, and `bcrypt` hashes.
+    #[must_use]
+    pub fn opened(&self) -> Self {
+        self.with(&json!({ OPEN: true }))
+    }
+
+    /// This context for a part of a request that messages or process lists show. If the context knows secrets, `reveal` and
+    /// `bcrypt` fail there.
+    #[must_use]
+    pub fn shown(&self) -> Self {
+        self.with(&json!({ SHOWN: self.shared(MARKS).is_some() }))
+    }
+
+    /// A `<secret NAME>` in a text that this context has rendered, if the context knows that secret.
+    pub fn placeholder_in(&self, text: &str) -> Option<String> {
+        let serde_json::Value::Object(marks) = self.get(MARKS)? else { return None };
+        // The secrets of a test case have no values, so there `reveal` gives the placeholder.
+        let revealed = self.shared(OPEN).and_then(|_| self.get(VALUES)).unwrap_or_default();
+        let mut placeholders = marks.into_iter().map(|(placeholder, _)| placeholder);
+        placeholders.find(|placeholder| text.contains(placeholder) && revealed[placeholder] != *placeholder)
+    }
+}
+
+/// Results of `where` and `each` are kept for later use, so their context is never open. Without the errors, a service
 /// would get the name of the secret as its password.
 fn is_open(state: &State) -> Result<bool, Error> {
-    if state.lookup(IN_ROW).is_some_and(|in_row| in_row.is_true()) {
+    let is_set = |name| state.lookup(name).is_some_and(|value| value.is_true());
+    if is_set(IN_ROW) {
         return Err(failed("`reveal` and `bcrypt` don't work inside `where` and `each`; use a `for` loop"));
     }
-    Ok(state.lookup(OPEN).is_some_and(|open| open.is_true()))
+    if is_set(SHOWN) {
+        return Err(failed("`reveal` and `bcrypt` work only in the `body` of an `http` probe"));
+    }
+    Ok(is_set(OPEN))
 }
 
 fn entry(state: &State, map: &str, secret: &str) -> Result<Value, Error> {
     let map = state.lookup(map).filter(|map| !map.is_undefined());
     let map = map.ok_or_else(|| {
-        failed("`mark` is for `same` and the requests of a `resource` or of a setting with differences=#true, and `reveal` \
-             for their bodies; see `esplan manual module-settings`")
+        failed("no secrets are known here: `mark` is for `same` and the probes of a `resource`; see `esplan manual module-settings`")
     })?;
     // The message does not repeat the text, which may be a value.
     let found = map.get_attr(secret).ok().filter(|found| !found.is_undefined());
@@ -64,6 +93,9 @@ fn bcrypt(state: &State, password: &str, salted_with: &str) -> Result<String, Er
     if !is_open(state)? {
         return Ok(format!("<bcrypt of {password}>"));
     }
+    // The hash of a placeholder would make that text the password.
+    let revealed = entry(state, MARKS, password).is_ok().then(|| entry(state, VALUES, password)).transpose()?;
+    let password = revealed.as_ref().and_then(Value::as_str).unwrap_or(password);
     let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
     let key = Digest::of_parts([password.as_bytes(), salted_with.as_bytes()]);
     if let Some(hash) = known.get(&key) {
@@ -99,6 +131,12 @@ mod tests {
         let open = context().opened().render(text).unwrap();
         let hash = open.strip_prefix("0a1b hunter2 ").unwrap();
         assert!(hash.starts_with("$2a$10$") && bcrypt::verify("hunter2", hash).unwrap(), "{hash}");
+    }
+
+    #[test]
+    fn a_secret_that_is_not_revealed_is_hashed_by_its_value() {
+        let hash = context().opened().render("{{ password | bcrypt('app') }}").unwrap();
+        assert!(bcrypt::verify("hunter2", &hash).unwrap(), "{hash}");
     }
 
     #[test]

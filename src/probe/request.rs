@@ -42,24 +42,25 @@ impl ProbeRequest {
         context: &Context,
         readers: AnswerReaders<'_>,
     ) -> Result<Self, ProbeError> {
+        let shown = |template: &Template| render_shown(template, context);
         let render = |template: &Template| render(template, context);
         Ok(match &probe.kind {
             ProbeKind::Http { method, path, body, also } => {
                 let port = port(probe, target)?;
                 let authority = authority(&target.host.address, port);
                 let body = body.as_ref().map(|body| render_body(body, context)).transpose()?;
-                let also = also.as_ref().map(render).transpose()?.map(|path| HttpRequest {
+                let also = also.as_ref().map(shown).transpose()?.map(|path| HttpRequest {
                     method: HttpMethod::Get,
                     authority: authority.clone(),
                     path,
                     body: None,
                 });
-                Self::Http { port, http: HttpRequest { method: *method, authority, path: render(path)?, body }, also }
+                Self::Http { port, http: HttpRequest { method: *method, authority, path: shown(path)?, body }, also }
             }
             ProbeKind::Tcp { send } => {
-                Self::Tcp { port: port(probe, target)?, line: send.as_ref().map(render).transpose()? }
+                Self::Tcp { port: port(probe, target)?, line: send.as_ref().map(shown).transpose()? }
             }
-            ProbeKind::Exec { command } => Self::Exec { words: command.iter().map(render).collect::<Result<_, _>>()? },
+            ProbeKind::Exec { command } => Self::Exec { words: command.iter().map(shown).collect::<Result<_, _>>()? },
             ProbeKind::Kafka(wanted) => {
                 let broker = match &wanted.broker {
                     None => None,
@@ -186,16 +187,30 @@ fn render(template: &Template, context: &Context) -> Result<String, ProbeError> 
     context.render(&template.0).map_err(|error| ProbeError::of_module(&error))
 }
 
+/// Renders a path, a line or a word of a command. Messages and process lists show these, so they can have no secret.
+fn render_shown(template: &Template, context: &Context) -> Result<String, ProbeError> {
+    without_placeholder(render(template, &context.shown())?, context)
+}
+
 /// No message shows a body, so only there `reveal` gives values. An error may quote one of them, so only the error
 /// of a rendering without them is shown.
 fn render_body(body: &Template, context: &Context) -> Result<Hidden, ProbeError> {
-    if let Ok(text) = context.opened().render(&body.0) {
-        return Ok(Hidden::new(&text));
+    let opened = context.opened();
+    if let Ok(text) = opened.render(&body.0) {
+        return Ok(Hidden::new(&without_placeholder(text, &opened)?));
     }
     render(body, context)?;
     let why =
         "its body fails with the values of its secrets; check what the module gives to `reveal` and takes from it";
     Err(ProbeError::Request(why.to_owned()))
+}
+
+/// A service would take `<secret NAME>` as the password, and anyone could guess it.
+fn without_placeholder(text: String, context: &Context) -> Result<String, ProbeError> {
+    let Some(placeholder) = context.placeholder_in(&text) else { return Ok(text) };
+    Err(ProbeError::Request(format!(
+        "it would send the text `{placeholder}`; only `reveal` in the `body` of an `http` probe gives the value"
+    )))
 }
 
 /// Reads a JSON object of configuration changes; `null` resets a value.
@@ -243,4 +258,30 @@ fn port(probe: &Probe, target: ProbedInstance<'_>) -> Result<u16, ProbeError> {
 
 fn authority(address: &str, port: u16) -> String {
     if address.contains(':') { format!("[{address}]:{port}") } else { format!("{address}:{port}") }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::render_body;
+    use crate::diag::{Span, Spanned};
+    use crate::expr::{Context, names_of_secrets};
+    use crate::model::Template;
+    use serde_json::{Map, json};
+
+    /// No module's case can show this, because its secrets have no values.
+    #[test]
+    fn a_body_has_the_value_of_a_secret_or_is_refused() {
+        let one = |value: &str| Map::from_iter([("<secret app>".to_owned(), value.into())]);
+        let secrets = names_of_secrets(one("0a1b"), one("hunter2"));
+        let context = Context::new(&json!({ "password": "<secret app>" })).with(&secrets.into());
+        let template = |text: &str| Template(Spanned::new(text.to_owned(), Span::default()));
+        let body = |text| render_body(&template(text), &context).map_err(|error| error.to_string());
+        assert_eq!(body("{{ password | reveal }}").unwrap().expose(), "hunter2");
+        for text in ["{{ password }}", "{{ {'a': password} }}", "{{ password | reveal }} {{ password | tojson }}"] {
+            let error = body(text).unwrap_err();
+            assert!(error.contains("would send the text `<secret app>`") && !error.contains("hunter2"), "{error}");
+        }
+        let error = body("{{ {password | reveal: password.nope} }}").unwrap_err();
+        assert!(!error.contains("hunter2"), "{error}");
+    }
 }

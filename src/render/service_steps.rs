@@ -105,6 +105,10 @@ fn set_setting<'a>(
         let note = "without a restart: the declared values take effect".to_owned();
         return StepGroup::without_instances(GroupKind::Setting, head, Some(service), note);
     }
+    if let Some(entries) = setting.as_str().strip_prefix("undeclared-").filter(|_| value == "deleted") {
+        let head = format!("delete the undeclared {entries} of {owner}");
+        return StepGroup::without_instances(GroupKind::Setting, head, Some(service), "without a restart".to_owned());
+    }
     let head = format!("set {setting} of {owner} to {}", values::written(value));
     let note = match step.reason.first() {
         Some(Reason::UntilLeft) => "kept at this value until the removed instances are gone",

@@ -193,6 +193,31 @@ fn a_body_neither_sends_the_name_of_a_secret_nor_shows_its_hash() {
 }
 
 #[test]
+fn no_command_and_no_path_gets_the_name_of_a_secret_as_a_password() {
+    let assert_not_sent = |request: &str, says: &str| {
+        let module = module_of_guide("mailer").replace("params {", "params { password type=\"secret\";");
+        let module =
+            module.replace(r#"http "POST" "/queues/{{ row.name | url_part }}" body="{{ entry(row) }}""#, request);
+        let case = format!(
+            r#"case "it" {{
+                secret "word" "WORD" from="env"
+                roles {{ mailer on="node1" {{ password "word"; queue "a"; }} }}
+                answer "GET /queues" "{{}}"
+                answer "/add"
+                writes "queues" value=1 holds=#false says="{says}" {{ lacks "/add"; }}
+            }}"#
+        );
+        assert_passes("mailer", &module, &case);
+    };
+    let only_in_a_body = "work only in the `body` of an `http` probe";
+    assert_not_sent(r#"exec "/add" "{{ password | reveal }}""#, only_in_a_body);
+    assert_not_sent(r#"exec "/add" "{{ password | bcrypt('salt') }}""#, only_in_a_body);
+    assert_not_sent(r#"http "POST" "/add?p={{ password | reveal | url_part }}""#, only_in_a_body);
+    assert_not_sent(r#"exec "/add" "{{ password }}""#, "would send the text `<secret word>`");
+    assert_not_sent(r#"tcp send="/add {{ password }}""#, "would send the text `<secret word>`");
+}
+
+#[test]
 fn the_entries_of_a_single_instance_are_checked_too() {
     let module = module_of_guide("mailer").replace("wanted \"queue\"", "wanted \"[{'name': 'a' | mark}]\"");
     let case = r#"case "it" { roles { mailer on="node1"; }; refused "`mark` is for `same`"; }"#;
@@ -255,7 +280,7 @@ fn a_service_may_list_its_entries() {
         roles { mailer on="node1" { queue "a"; } }
         answer "GET /queues" #"[{"name": "a", "size": 1, "owner": "es_cluster"}, {"name": "b", "owner": "es_cluster"}]"#
         answer "/queues/"
-        drift { has "PUT /queues/a" "DELETE /queues/b"; }
+        drift { has "PUT /queues/a" "DELETE /queues/b" "delete the undeclared queues of mailer"; }
     }"##;
     assert_passes("mailer", &module_of_guide("mailer"), case);
 }

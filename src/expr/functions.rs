@@ -78,7 +78,7 @@ pub fn url_host(address: &str) -> String {
 }
 
 /// A text as one part of the path or the query of a URL (RFC 3986).
-fn url_part(text: &str) -> String {
+pub(super) fn url_part(text: &str) -> String {
     let encoded = |byte: u8| {
         let is_plain = byte.is_ascii_alphanumeric() || b"-._~@".contains(&byte);
         if is_plain { char::from(byte).to_string() } else { format!("%{byte:02X}") }

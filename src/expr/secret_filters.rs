@@ -4,6 +4,7 @@
 //! to a host or a service and nowhere else, gets a value or a hash from them.
 
 use super::Context;
+use super::functions::url_part;
 use crate::primitives::Digest;
 use minijinja::{Environment, Error, ErrorKind, State, Value};
 use serde_json::{Map, json};
@@ -12,10 +13,13 @@ use std::sync::{Mutex, PoisonError};
 
 // Names in a context. No template can write them.
 const OPEN: &str = "$open";
-const SHOWN: &str = "$shown";
+const VISIBLE: &str = "$visible";
 pub(super) const MARKS: &str = "$marks";
 pub(super) const IN_ROW: &str = "$in_row";
 const VALUES: &str = "$values";
+
+/// How the placeholder of a hash begins.
+const HASH_OF: &str = "<bcrypt of ";
 
 /// One hash takes about 60 ms. A secret's public mark allows guesses at about the same rate.
 const BCRYPT_COST: u32 = 10;
@@ -45,18 +49,28 @@ impl Context {
     /// This context for a part of a request that messages or process lists show. If the context knows secrets, `reveal` and
     /// `bcrypt` fail there.
     #[must_use]
-    pub fn shown(&self) -> Self {
-        self.with(&json!({ SHOWN: self.shared(MARKS).is_some() }))
+    pub fn for_visible_text(&self) -> Self {
+        self.with(&json!({ VISIBLE: self.shared(MARKS).is_some() }))
     }
 
-    /// A `<secret NAME>` in a text that this context has rendered, if the context knows that secret.
+    /// The placeholder of a secret or a hash in a text that this context has rendered, if the context knows secrets.
     pub fn placeholder_in(&self, text: &str) -> Option<String> {
         let serde_json::Value::Object(marks) = self.get(MARKS)? else { return None };
+        if contains_in_any_form(text, HASH_OF) {
+            return Some(format!("{HASH_OF}…>"));
+        }
         // The secrets of a test case have no values, so there `reveal` gives the placeholder.
         let revealed = self.shared(OPEN).and_then(|_| self.get(VALUES)).unwrap_or_default();
         let mut placeholders = marks.into_iter().map(|(placeholder, _)| placeholder);
-        placeholders.find(|placeholder| text.contains(placeholder) && revealed[placeholder] != *placeholder)
+        placeholders
+            .find(|placeholder| contains_in_any_form(text, placeholder) && revealed[placeholder] != *placeholder)
     }
+}
+
+/// Whether a text has a placeholder as it is, or encoded for a URL or for XML.
+fn contains_in_any_form(text: &str, placeholder: &str) -> bool {
+    let in_xml = placeholder.replace('<', "&lt;").replace('>', "&gt;");
+    [placeholder, &url_part(placeholder), &in_xml].into_iter().any(|form| text.contains(form))
 }
 
 /// Results of `where` and `each` are kept for later use, so their context is never open. Without the errors, a service
@@ -66,7 +80,7 @@ fn is_open(state: &State) -> Result<bool, Error> {
     if is_set(IN_ROW) {
         return Err(failed("`reveal` and `bcrypt` don't work inside `where` and `each`; use a `for` loop"));
     }
-    if is_set(SHOWN) {
+    if is_set(VISIBLE) {
         return Err(failed("`reveal` and `bcrypt` work only in the `body` of an `http` probe"));
     }
     Ok(is_set(OPEN))
@@ -75,7 +89,10 @@ fn is_open(state: &State) -> Result<bool, Error> {
 fn entry(state: &State, map: &str, secret: &str) -> Result<Value, Error> {
     let map = state.lookup(map).filter(|map| !map.is_undefined());
     let map = map.ok_or_else(|| {
-        failed("no secrets are known here: `mark` is for `same` and the probes of a `resource`; see `esplan manual module-settings`")
+        failed(
+            "no secrets are known here: `mark` is for `same` and the probes of a `resource`, and for the probes of a setting \
+             with differences=#true; see `esplan manual module-settings`",
+        )
     })?;
     // The message does not repeat the text, which may be a value.
     let found = map.get_attr(secret).ok().filter(|found| !found.is_undefined());
@@ -91,11 +108,10 @@ fn bcrypt(state: &State, password: &str, salted_with: &str) -> Result<String, Er
     // All instances of a role need the same hash.
     static KNOWN: Mutex<BTreeMap<Digest, String>> = Mutex::new(BTreeMap::new());
     if !is_open(state)? {
-        return Ok(format!("<bcrypt of {password}>"));
+        return Ok(format!("{HASH_OF}{password}>"));
     }
     // The hash of a placeholder would make that text the password.
-    let revealed = entry(state, MARKS, password).is_ok().then(|| entry(state, VALUES, password)).transpose()?;
-    let password = revealed.as_ref().and_then(Value::as_str).unwrap_or(password);
+    let password = with_values(state, password)?;
     let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
     let key = Digest::of_parts([password.as_bytes(), salted_with.as_bytes()]);
     if let Some(hash) = known.get(&key) {
@@ -107,6 +123,17 @@ fn bcrypt(state: &State, password: &str, salted_with: &str) -> Result<String, Er
         bcrypt::hash_with_salt(password, BCRYPT_COST, salt).map_err(|_| failed("the password can't be hashed"))?;
     // The oldest prefix, which every reader knows. The hash is the same under all of them.
     Ok(known.entry(key).or_insert(hash.format_for_version(bcrypt::Version::TwoA)).clone())
+}
+
+/// A text with the values of the known secrets in place of their placeholders.
+fn with_values(state: &State, text: &str) -> Result<String, Error> {
+    let mut revealed = text.to_owned();
+    for placeholder in state.lookup(MARKS).unwrap_or_default().try_iter().into_iter().flatten() {
+        if let Some(placeholder) = placeholder.as_str().filter(|placeholder| text.contains(placeholder)) {
+            revealed = revealed.replace(placeholder, &entry(state, VALUES, placeholder)?.to_string());
+        }
+    }
+    Ok(revealed)
 }
 
 fn failed(message: &str) -> Error {
@@ -135,8 +162,8 @@ mod tests {
 
     #[test]
     fn a_secret_that_is_not_revealed_is_hashed_by_its_value() {
-        let hash = context().opened().render("{{ password | bcrypt('app') }}").unwrap();
-        assert!(bcrypt::verify("hunter2", &hash).unwrap(), "{hash}");
+        let hash = context().opened().render("{{ ('app:' ~ password) | bcrypt('app') }}").unwrap();
+        assert!(bcrypt::verify("app:hunter2", &hash).unwrap(), "{hash}");
     }
 
     #[test]

@@ -42,30 +42,30 @@ impl ProbeRequest {
         context: &Context,
         readers: AnswerReaders<'_>,
     ) -> Result<Self, ProbeError> {
-        let shown = |template: &Template| render_shown(template, context);
+        let visible = |template: &Template| render_visible(template, context);
         let render = |template: &Template| render(template, context);
         Ok(match &probe.kind {
             ProbeKind::Http { method, path, body, also } => {
                 let port = port(probe, target)?;
                 let authority = authority(&target.host.address, port);
                 let body = body.as_ref().map(|body| render_body(body, context)).transpose()?;
-                let also = also.as_ref().map(shown).transpose()?.map(|path| HttpRequest {
+                let also = also.as_ref().map(visible).transpose()?.map(|path| HttpRequest {
                     method: HttpMethod::Get,
                     authority: authority.clone(),
                     path,
                     body: None,
                 });
-                Self::Http { port, http: HttpRequest { method: *method, authority, path: shown(path)?, body }, also }
+                Self::Http { port, http: HttpRequest { method: *method, authority, path: visible(path)?, body }, also }
             }
             ProbeKind::Tcp { send } => {
-                Self::Tcp { port: port(probe, target)?, line: send.as_ref().map(shown).transpose()? }
+                Self::Tcp { port: port(probe, target)?, line: send.as_ref().map(visible).transpose()? }
             }
-            ProbeKind::Exec { command } => Self::Exec { words: command.iter().map(shown).collect::<Result<_, _>>()? },
+            ProbeKind::Exec { command } => Self::Exec { words: command.iter().map(visible).collect::<Result<_, _>>()? },
             ProbeKind::Kafka(wanted) => {
                 let broker = match &wanted.broker {
                     None => None,
                     Some(broker) => {
-                        let changes = broker.set.as_ref().map(render).transpose()?.map(|text| config_changes(&text));
+                        let changes = broker.set.as_ref().map(visible).transpose()?.map(|text| config_changes(&text));
                         let changes = changes.transpose()?.unwrap_or_default();
                         Some(kafka::BrokerConfigs { id: render(&broker.id)?, changes, for_all: broker.for_all })
                     }
@@ -187,12 +187,12 @@ fn render(template: &Template, context: &Context) -> Result<String, ProbeError> 
     context.render(&template.0).map_err(|error| ProbeError::of_module(&error))
 }
 
-/// Renders a path, a line or a word of a command. Messages and process lists show these, so they can have no secret.
-fn render_shown(template: &Template, context: &Context) -> Result<String, ProbeError> {
-    without_placeholder(render(template, &context.shown())?, context)
+/// Renders a path, a line, a word of a command or a broker's settings. Messages and process lists show these, so they can have no secret.
+fn render_visible(template: &Template, context: &Context) -> Result<String, ProbeError> {
+    without_placeholder(render(template, &context.for_visible_text())?, context)
 }
 
-/// No message shows a body, so only there `reveal` gives values. An error may quote one of them, so only the error
+/// No message repeats a body, so only there `reveal` gives values. An error may quote one of them, so only the error
 /// of a rendering without them is shown.
 fn render_body(body: &Template, context: &Context) -> Result<Hidden, ProbeError> {
     let opened = context.opened();
@@ -209,7 +209,7 @@ fn render_body(body: &Template, context: &Context) -> Result<Hidden, ProbeError>
 fn without_placeholder(text: String, context: &Context) -> Result<String, ProbeError> {
     let Some(placeholder) = context.placeholder_in(&text) else { return Ok(text) };
     Err(ProbeError::Request(format!(
-        "it would send the text `{placeholder}`; only `reveal` in the `body` of an `http` probe gives the value"
+        "it would send the text `{placeholder}`; apply `reveal` or `bcrypt` to the secret in the `body` of an `http` probe"
     )))
 }
 
@@ -264,7 +264,7 @@ fn authority(address: &str, port: u16) -> String {
 mod tests {
     use super::render_body;
     use crate::diag::{Span, Spanned};
-    use crate::expr::{Context, names_of_secrets};
+    use crate::expr::{COMPLETE, Context, names_of_secrets};
     use crate::model::Template;
     use serde_json::{Map, json};
 
@@ -273,15 +273,15 @@ mod tests {
     fn a_body_has_the_value_of_a_secret_or_is_refused() {
         let one = |value: &str| Map::from_iter([("<secret app>".to_owned(), value.into())]);
         let secrets = names_of_secrets(one("0a1b"), one("hunter2"));
-        let context = Context::new(&json!({ "password": "<secret app>" })).with(&secrets.into());
+        let context = Context::new(&json!({ "password": "<secret app>", COMPLETE: true })).with(&secrets.into());
         let template = |text: &str| Template(Spanned::new(text.to_owned(), Span::default()));
         let body = |text| render_body(&template(text), &context).map_err(|error| error.to_string());
         assert_eq!(body("{{ password | reveal }}").unwrap().expose(), "hunter2");
-        for text in ["{{ password }}", "{{ {'a': password} }}", "{{ password | reveal }} {{ password | tojson }}"] {
+        for text in ["{{ {'a': password} }}", "p={{ password | url_part }}", "{{ password | reveal }} {{ password }}"] {
             let error = body(text).unwrap_err();
             assert!(error.contains("would send the text `<secret app>`") && !error.contains("hunter2"), "{error}");
         }
         let error = body("{{ {password | reveal: password.nope} }}").unwrap_err();
-        assert!(!error.contains("hunter2"), "{error}");
+        assert!(error.contains("is undefined") && !error.contains("hunter2"), "{error}");
     }
 }

@@ -105,11 +105,7 @@ fn set_setting<'a>(
         let note = "without a restart: the declared values take effect".to_owned();
         return StepGroup::without_instances(GroupKind::Setting, head, Some(service), note);
     }
-    if let Some(entries) = setting.as_str().strip_prefix("undeclared-").filter(|_| value == "deleted") {
-        let head = format!("delete the undeclared {entries} of {owner}");
-        return StepGroup::without_instances(GroupKind::Setting, head, Some(service), "without a restart".to_owned());
-    }
-    let head = format!("set {setting} of {owner} to {}", values::written(value));
+    let head = head_of_settings(&[setting.to_string()], &owner, value);
     let note = match step.reason.first() {
         Some(Reason::UntilLeft) => "kept at this value until the removed instances are gone",
         Some(Reason::UntilRolled) => "it has this value now, and keeps it until all instances have restarted",
@@ -118,6 +114,15 @@ fn set_setting<'a>(
         _ => "without a restart: it has another value",
     };
     StepGroup::without_instances(GroupKind::Setting, head, Some(service), note.to_owned())
+}
+
+/// The headline of settings that get one value. A `resource` deletes its entries through the setting `undeclared-NAME`.
+pub(super) fn head_of_settings(settings: &[String], owner: &str, value: &serde_json::Value) -> String {
+    let resource = |setting: &String| setting.strip_prefix("undeclared-").map(str::to_owned);
+    match settings.iter().map(resource).collect::<Option<Vec<_>>>().filter(|_| value == "deleted") {
+        Some(resources) => format!("delete the undeclared {} of {owner}", words::and(&resources)),
+        None => format!("set {} of {owner} to {}", words::and(settings), values::written(value)),
+    }
 }
 
 /// `take` of the candidates, at most `budget` at a time. esapply chooses them when the step begins.

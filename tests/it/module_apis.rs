@@ -213,8 +213,22 @@ fn no_command_and_no_path_gets_the_name_of_a_secret_as_a_password() {
     assert_not_sent(r#"exec "/add" "{{ password | reveal }}""#, only_in_a_body);
     assert_not_sent(r#"exec "/add" "{{ password | bcrypt('salt') }}""#, only_in_a_body);
     assert_not_sent(r#"http "POST" "/add?p={{ password | reveal | url_part }}""#, only_in_a_body);
+    assert_not_sent(r#"http "POST" "/add?p={{ password | url_part }}""#, "would send the text `<secret word>`");
     assert_not_sent(r#"exec "/add" "{{ password }}""#, "would send the text `<secret word>`");
     assert_not_sent(r#"tcp send="/add {{ password }}""#, "would send the text `<secret word>`");
+}
+
+#[test]
+fn a_hash_that_is_made_in_wanted_is_not_sent() {
+    let module = module_of_guide("mailer")
+        .replace("wanted \"queue\"", "wanted \"[{'name': 'a', 'size': 'b' | bcrypt('salt')}]\"");
+    let case = r#"case "it" {
+        roles { mailer on="node1"; }
+        answer "GET /queues" "{}"
+        answer "POST /queues"
+        writes "queues" value=1 holds=#false says="would send the text `<bcrypt of" { lacks "POST"; }
+    }"#;
+    assert_passes("mailer", &module, case);
 }
 
 #[test]

@@ -18,7 +18,7 @@ node! {
         /// Whether the service has it. Otherwise no request is sent, and its value is `none`.
         when: Option<Expr> = prop("when", expr(&[])).optional("always"),
         /// Its value is a list or map of what differs from the declaration. It is read again for `write`, which is left out if
-        /// it is empty. Both probes have the filters `mark` and `reveal`.
+        /// it is empty. Both probes have the filter `mark`, and in a `body` also `reveal`.
         differences: bool = flag("differences"),
         /// A setting that puts this one back if it stops heartbeats: it is read before the change, and written with that value.
         undo: Option<Name> = prop("undo", name()).optional("only a `live` setting is put back"),

@@ -6,12 +6,13 @@ use crate::inventory::printable;
 use crate::model::{InstanceId, Name, ServiceName};
 use crate::plan::{Action, Plan, Reason, Roll, Step, StepKind, Wave};
 use crate::render::actions::verb;
+use crate::render::service_steps::head_of_settings;
 use crate::render::step_group::{GroupKind, Pace, StepGroup};
 use crate::render::step_groups::step_groups;
 use crate::render::steps::details;
 use crate::render::style::{Tone, wrapped};
 use crate::render::text_writer::TextWriter;
-use crate::render::{ShownPlan, fold, values, words};
+use crate::render::{ShownPlan, fold, words};
 use indexmap::{IndexMap, IndexSet};
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -107,11 +108,7 @@ fn brief_step(groups: &[StepGroup<'_>], shown: &ShownPlan<'_>) -> Option<BriefSt
             groups.iter().filter_map(plain_setting).map(|(name, _)| name.to_string()).collect();
         let owners: Vec<&InstanceId> = groups.iter().filter_map(owner_of_setting).collect();
         let owner = if owners.len() == groups.len() { fold::instances(owners) } else { first.service?.to_string() };
-        let head = format!(
-            "set {} of {owner} to {}{phase}",
-            words::and(&Vec::from_iter(names)),
-            values::written(plain_setting(first)?.1)
-        );
+        let head = format!("{}{phase}", head_of_settings(&Vec::from_iter(names), &owner, plain_setting(first)?.1));
         return Some(BriefStep { head, details: Vec::new() });
     }
     let details = if plain_setting(first).is_some() { Vec::new() } else { details(first) };

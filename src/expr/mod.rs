@@ -19,6 +19,7 @@ mod pieces;
 mod row_index;
 mod rows;
 mod scan;
+mod secret_contexts;
 mod secret_filters;
 mod table;
 mod table_filters;

@@ -3,23 +3,21 @@
 //! A context has `<secret NAME>` in place of a value, and the filters keep it so. Only an *open* context, whose output goes
 //! to a host or a service and nowhere else, gets a value or a hash from them.
 
-use super::Context;
-use super::functions::url_part;
 use crate::primitives::Digest;
 use minijinja::{Environment, Error, ErrorKind, State, Value};
-use serde_json::{Map, json};
+use serde_json::Map;
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
 // Names in a context. No template can write them.
-const OPEN: &str = "$open";
-const VISIBLE: &str = "$visible";
+pub(super) const OPEN: &str = "$open";
+pub(super) const VISIBLE: &str = "$visible";
 pub(super) const MARKS: &str = "$marks";
 pub(super) const IN_ROW: &str = "$in_row";
-const VALUES: &str = "$values";
+pub(super) const VALUES: &str = "$values";
 
 /// How the placeholder of a hash begins.
-const HASH_OF: &str = "<bcrypt of ";
+pub(super) const HASH_OF: &str = "<bcrypt of ";
 
 /// One hash takes about 60 ms. A secret's public mark allows guesses at about the same rate.
 const BCRYPT_COST: u32 = 10;
@@ -39,42 +37,8 @@ pub fn names_of_secrets(
     Map::from_iter([(MARKS.to_owned(), marks.into()), (VALUES.to_owned(), values.into())])
 }
 
-impl Context {
-    /// This context for a text that is never shown: in it `reveal` gives values, and `bcrypt` hashes.
-    #[must_use]
-    pub fn opened(&self) -> Self {
-        self.with(&json!({ OPEN: true }))
-    }
-
-    /// This context for a part of a request that messages or process lists show. If the context knows secrets, `reveal` and
-    /// `bcrypt` fail there.
-    #[must_use]
-    pub fn for_visible_text(&self) -> Self {
-        self.with(&json!({ VISIBLE: self.shared(MARKS).is_some() }))
-    }
-
-    /// The placeholder of a secret or a hash in a text that this context has rendered, if the context knows secrets.
-    pub fn placeholder_in(&self, text: &str) -> Option<String> {
-        let serde_json::Value::Object(marks) = self.get(MARKS)? else { return None };
-        if contains_in_any_form(text, HASH_OF) {
-            return Some(format!("{HASH_OF}…>"));
-        }
-        // The secrets of a test case have no values, so there `reveal` gives the placeholder.
-        let revealed = self.shared(OPEN).and_then(|_| self.get(VALUES)).unwrap_or_default();
-        let mut placeholders = marks.into_iter().map(|(placeholder, _)| placeholder);
-        placeholders
-            .find(|placeholder| contains_in_any_form(text, placeholder) && revealed[placeholder] != *placeholder)
-    }
-}
-
-/// Whether a text has a placeholder as it is, or encoded for a URL or for XML.
-fn contains_in_any_form(text: &str, placeholder: &str) -> bool {
-    let in_xml = placeholder.replace('<', "&lt;").replace('>', "&gt;");
-    [placeholder, &url_part(placeholder), &in_xml].into_iter().any(|form| text.contains(form))
-}
-
-/// Results of `where` and `each` are kept for later use, so their context is never open. Without the errors, a service
-/// would get the name of the secret as its password.
+/// Fails inside `where` and `each`, whose results are kept for later use, and in a text that messages show. A service would
+/// otherwise get the placeholder as its password.
 fn is_open(state: &State) -> Result<bool, Error> {
     let is_set = |name| state.lookup(name).is_some_and(|value| value.is_true());
     if is_set(IN_ROW) {
@@ -90,8 +54,8 @@ fn entry(state: &State, map: &str, secret: &str) -> Result<Value, Error> {
     let map = state.lookup(map).filter(|map| !map.is_undefined());
     let map = map.ok_or_else(|| {
         failed(
-            "no secrets are known here: `mark` is for `same` and the probes of a `resource`, and for the probes of a setting \
-             with differences=#true; see `esplan manual module-settings`",
+            "no secrets are known here: only `same` and the probes of a `resource`, and those of a setting with \
+             differences=#true, have `mark` and `reveal`; see `esplan manual module-settings`",
         )
     })?;
     // The message does not repeat the text, which may be a value.

@@ -234,7 +234,7 @@ fn a_hash_that_is_made_in_wanted_is_not_sent() {
 #[test]
 fn the_entries_of_a_single_instance_are_checked_too() {
     let module = module_of_guide("mailer").replace("wanted \"queue\"", "wanted \"[{'name': 'a' | mark}]\"");
-    let case = r#"case "it" { roles { mailer on="node1"; }; refused "`mark` is for `same`"; }"#;
+    let case = r#"case "it" { roles { mailer on="node1"; }; refused "no secrets are known here"; }"#;
     assert_passes("mailer", &module, case);
 }
 

@@ -262,9 +262,15 @@ fn rollback_fails(lab: &Lab) {
     assert_eq!(untouched, 2, "nothing else was touched");
     // The operator corrects the file. The next run repairs the broken instance and restores the edited files.
     remove_config(lab, "no-such-directive 1");
-    lab.esapply(&[]).expect(0);
+    // On a busy machine supervisord notices each end too late to give up, and its restarts can make a run's plans stale.
+    until("a run whose plan is not stale", Duration::from_mins(2), || {
+        let repair = lab.esapply(&[]);
+        assert!(matches!(repair.code, 0 | 5), "{}", repair.text());
+        repair.code == 0
+    });
     all_answer(lab);
-    lab.esplan(&["--detailed-exitcode"]).expect(0);
+    // If one of those restarts has ended the crash loop, plans report it for 30 seconds: longer than this module's gates wait.
+    until("a clean plan", Duration::from_mins(1), || lab.esplan(&["--detailed-exitcode"]).code == 0);
 }
 
 /// Plans that are cut off, garbage or stale give a clear error, and nothing changes.

@@ -265,12 +265,17 @@ fn rollback_fails(lab: &Lab) {
     // On a busy machine supervisord notices each end too late to give up, and its restarts can make a run's plans stale.
     until("a run whose plan is not stale", Duration::from_mins(2), || {
         let repair = lab.esapply(&[]);
-        assert!(matches!(repair.code, 0 | 5), "{}", repair.text());
+        println!("{}", repair.text());
+        assert!(matches!(repair.code, 0 | 5), "the repair has ended with {}", repair.code);
         repair.code == 0
     });
     all_answer(lab);
     // If one of those restarts has ended the crash loop, plans report it for 30 seconds: longer than this module's gates wait.
-    until("a clean plan", Duration::from_mins(1), || lab.esplan(&["--detailed-exitcode"]).code == 0);
+    until("a clean plan", Duration::from_mins(1), || {
+        let plan = lab.esplan(&["--detailed-exitcode"]);
+        println!("{}", plan.text());
+        plan.code == 0
+    });
 }
 
 /// Plans that are cut off, garbage or stale give a clear error, and nothing changes.

@@ -262,7 +262,7 @@ fn rollback_fails(lab: &Lab) {
     assert_eq!(untouched, 2, "nothing else was touched");
     // The operator corrects the file. The next run repairs the broken instance and restores the edited files.
     remove_config(lab, "no-such-directive 1");
-    // On a busy machine supervisord notices each end too late to give up, and its restarts can make a run's plans stale.
+    // On a busy machine supervisord may never give up on the crash loop. Each restart can make a plan stale (exit code 5).
     until("a run whose plan is not stale", Duration::from_mins(2), || {
         let repair = lab.esapply(&[]);
         println!("{}", repair.text());
@@ -274,6 +274,8 @@ fn rollback_fails(lab: &Lab) {
     until("a clean plan", Duration::from_mins(1), || {
         let plan = lab.esplan(&["--detailed-exitcode"]);
         println!("{}", plan.text());
+        let reports_the_loop = plan.code == 2 && plan.stdout.contains("its process keeps ending");
+        assert!(plan.code == 0 || reports_the_loop, "the plan has ended with {}", plan.code);
         plan.code == 0
     });
 }

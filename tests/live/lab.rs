@@ -304,8 +304,10 @@ fn copy_modules(controller: &Path) {
     assert!(copied.success());
 }
 
-/// Turns off Java's second compiler. It only pays in long runs, and would take half of the processor time of each start.
-const QUICK_JAVA: &str = "-XX:TieredStopAtLevel=1";
+/// Options that save processor time at each start of Java. The second compiler only pays in long runs, and would take half of
+/// it. Verifying the vendors' classes takes a fifth of the rest, and compiling methods that are seldom called a tenth.
+const QUICK_JAVA: &str = "-XX:TieredStopAtLevel=1 -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote \
+    -XX:Tier3InvocationThreshold=2000 -XX:Tier3MinInvocationThreshold=1000 -XX:Tier3CompileThreshold=15000";
 
 fn start_java_quickly(modules: &Path) {
     const USUAL: &str = "jvm-options type=\"list\" default=\"\"";
@@ -315,6 +317,12 @@ fn start_java_quickly(modules: &Path) {
         assert!(text.contains(USUAL), "{text}");
         let quick = USUAL.replace("\"\"", &format!("\"{QUICK_JAVA}\""));
         fs::write(path, text.replace(USUAL, &quick)).expect("a fragment");
+    }
+    // These scripts start Kafka's tools, which don't get `jvm-options`.
+    let files = fs::read_dir(modules.join("kafka")).expect("a folder").map(|file| file.expect("a file").path());
+    for script in files.filter(|path| path.extension().is_some_and(|extension| extension == "sh")) {
+        let text = fs::read_to_string(&script).expect("a script");
+        fs::write(script, text.replace("\"$java\" -Xmx", &format!("\"$java\" {QUICK_JAVA} -Xmx"))).expect("a script");
     }
 }
 

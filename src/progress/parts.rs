@@ -4,7 +4,7 @@ use super::lines::{about, short};
 use crate::model::{HostName, InstanceId};
 use crate::plan::{GateKind, Plan, Step, StepId, StepKind, Wave};
 use crate::render::{self, verb};
-use indexmap::IndexSet;
+use indexmap::{IndexMap, IndexSet};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -111,7 +111,7 @@ impl RunPart {
             StepKind::Roll(_) => (PartKind::Work, render::instances(instances()), roll_deed()?),
             StepKind::PickNext { .. } => (PartKind::Silent, String::new(), roll_deed()?),
             StepKind::Repair { service, .. } => {
-                (PartKind::Work, service.to_string(), format!("set {}", settings(steps)))
+                (PartKind::Work, service.to_string(), written_settings(steps.iter().map(|step| &step.kind)))
             }
             StepKind::Gate { service, gate, .. } => {
                 let state = if *gate == GateKind::Healthy { "healthy" } else { "reached its final state" };
@@ -138,8 +138,36 @@ impl RunPart {
     }
 }
 
-fn settings(steps: &[&Step]) -> String {
-    let name =
-        |step: &&Step| if let StepKind::Repair { setting, .. } = &step.kind { Some(setting.to_string()) } else { None };
-    Vec::from_iter(steps.iter().filter_map(name).collect::<IndexSet<_>>()).join(", ")
+/// Such as `set roles, accounts and deleted the undeclared accounts`.
+fn written_settings<'a>(steps: impl IntoIterator<Item = &'a StepKind>) -> String {
+    let mut by_verb: IndexMap<&str, IndexSet<&str>> = IndexMap::new();
+    for step in steps {
+        let StepKind::Repair { setting, value, .. } = step else { continue };
+        let (verb, name) = match render::deleted_resource(setting.as_str(), value) {
+            Some(resource) => ("deleted the undeclared", resource),
+            None => ("set", setting.as_str()),
+        };
+        by_verb.entry(verb).or_default().insert(name);
+    }
+    let deeds = by_verb.into_iter().map(|(verb, names)| format!("{verb} {}", Vec::from_iter(names).join(", ")));
+    deeds.collect::<Vec<_>>().join(" and ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::written_settings;
+    use crate::model::{Name, ServiceName};
+    use crate::plan::StepKind;
+
+    #[test]
+    fn the_deletion_of_entries_is_called_so() {
+        let write = |setting, value: &str| StepKind::Repair {
+            service: ServiceName::new("mailer").unwrap(),
+            instance: None,
+            setting: Name::new(setting).unwrap(),
+            value: value.into(),
+        };
+        let steps = [write("queues", "as declared"), write("undeclared-queues", "deleted")];
+        assert_eq!(written_settings(&steps), "set queues and deleted the undeclared queues");
+    }
 }

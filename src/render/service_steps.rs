@@ -116,10 +116,15 @@ fn set_setting<'a>(
     StepGroup::without_instances(GroupKind::Setting, head, Some(service), note.to_owned())
 }
 
-/// The headline of settings that get one value. A `resource` deletes its entries through the setting `undeclared-NAME`.
+/// The `resource` whose entries a write deletes. It does that through the setting `undeclared-NAME`.
+pub fn deleted_resource<'a>(setting: &'a str, value: &serde_json::Value) -> Option<&'a str> {
+    setting.strip_prefix("undeclared-").filter(|_| value == "deleted")
+}
+
+/// The headline of settings that get one value.
 pub(super) fn head_of_settings(settings: &[String], owner: &str, value: &serde_json::Value) -> String {
-    let resource = |setting: &String| setting.strip_prefix("undeclared-").map(str::to_owned);
-    match settings.iter().map(resource).collect::<Option<Vec<_>>>().filter(|_| value == "deleted") {
+    let resource = |setting: &String| deleted_resource(setting, value).map(str::to_owned);
+    match settings.iter().map(resource).collect::<Option<Vec<_>>>() {
         Some(resources) => format!("delete the undeclared {} of {owner}", words::and(&resources)),
         None => format!("set {} of {owner} to {}", words::and(settings), values::written(value)),
     }

@@ -43,12 +43,18 @@ pub fn explain(module: &Module, sources: &Sources, verbose: bool) -> String {
     page.text
 }
 
-/// The file and line of the gate or rule with this name; `None` if the module has none.
-pub fn place_of_rule(module: &Module, sources: &Sources, name: &str) -> Option<String> {
+/// The file and line of the gate or rule with this name, and what its probes ask; `None` if the module has none.
+pub fn explain_rule(module: &Module, sources: &Sources, name: &str) -> Option<String> {
     let mut places = places::rows(module, sources);
     places.retain(|row| row.first().is_some_and(|first| first == name));
     let mut page = ExplainPage::default();
     page.rows(&places);
+    for (_, gate) in places::gates(module).filter(|(gate, _)| *gate == name) {
+        lines(&mut page, gate);
+    }
+    for (_, rule) in places::safety_rules(module).filter(|(_, rule)| rule.name.as_str() == name) {
+        page.condition(2, "", &rule.probe);
+    }
     (!places.is_empty()).then_some(page.text)
 }
 

@@ -23,10 +23,11 @@ impl CaseDrift<'_> {
     /// Compares the plan, followed by the requests of its steps that write settings.
     pub(super) async fn check(&self, hosts: Inventory, expected: &ExpectedText, coverage: &mut Coverage<'_>) -> Unmet {
         let inventory = self.with_settings(hosts).await;
+        self.sent_requests().map_err(|why| format!("the service can't be read: {why}"))?;
         let input = PlanInput { platform: self.platform, inventory: &inventory, options: &PlanOptions::default() };
         let (plan, report) = plan::plan(&input);
         let text = render::text(&plan, &report, &TextOptions { diff: DiffStyle::None, ..TextOptions::default() });
-        compare("the plan", &format!("{text}\n{}", self.requests(&plan).await.join("\n")), None, expected)?;
+        compare("the plan", &format!("{text}\n{}", self.requests(&plan).await?.join("\n")), None, expected)?;
         self.note_rules(&plan, coverage);
         Ok(())
     }
@@ -50,12 +51,11 @@ impl CaseDrift<'_> {
                 seen.supervisor = SupervisorObservation::default();
             }
         }
-        self.answers.take_record();
         inventory
     }
 
-    /// The requests of the steps that write settings, and why a resource could not make its request.
-    async fn requests(&self, plan: &Plan) -> Vec<String> {
+    /// The requests of the steps that write settings, and why a resource was not written.
+    async fn requests(&self, plan: &Plan) -> Result<Vec<String>, String> {
         let mut lines = Vec::new();
         for step in &plan.steps {
             let StepKind::Repair { service, instance, setting, value } = &step.kind else { continue };
@@ -63,12 +63,18 @@ impl CaseDrift<'_> {
                 Some(instance) => self.prober.write_own_setting(instance, setting, value).await,
                 None => self.prober.write_setting(service, setting, value).await,
             };
-            lines.extend(self.answers.take_record().requests);
+            lines.extend(self.sent_requests().map_err(|why| format!("{setting} can't be written: {why}"))?);
             // For other settings only the request counts; `writes` tests what is made of its answer.
-            let failure = written.err().filter(|why| is_failed_resource(self.module, setting, why));
+            let failure = written.err().filter(|error| is_failed_resource(self.module, setting, &error.why));
             lines.extend(failure.map(|why| format!("{setting} is not written: {why}")));
         }
-        lines
+        Ok(lines)
+    }
+
+    /// The requests since the last call. One that the module can't render fails the case, whatever the case expects.
+    fn sent_requests(&self) -> Result<Vec<String>, String> {
+        let record = self.answers.take_record();
+        record.unrendered.into_iter().next().map_or(Ok(record.requests), Err)
     }
 
     /// Notes the rules of `protect` that have judged a value.

@@ -168,7 +168,7 @@ impl CaseProbes<'_> {
     ) -> Unmet {
         let written = self.prober.write_own_setting(&self.instance.id, setting, value).await;
         let record = self.record()?;
-        compare_verdict("the write", written.err().as_deref(), expected)?;
+        compare_verdict("the write", written.err().map(String::from).as_deref(), expected)?;
         compare("the request", &record.requests.join("\n"), None, request)
     }
 

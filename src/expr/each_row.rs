@@ -7,7 +7,7 @@ use super::ExprError;
 use super::compiled::CompiledTemplate;
 use super::complete::COMPLETE;
 use super::few_names::few_names;
-use super::secret_filters::{IN_ROW, MARKS};
+use super::secret_filters::{IN_ROW, SECRET_MARKS};
 use super::table::Table;
 use minijinja::value::{Object, ValueKind};
 use minijinja::{Environment, Error, ErrorKind, State, Value};
@@ -103,7 +103,7 @@ fn evaluate(
     // One loop for all rows, so that the engine counts the work of all of them together.
     let source = format!("{{% for {parameter} in _rows %}}{{{{ _keep({parameter}, ({text})) }}}}{{% endfor %}}");
     let compiled = compile(&source).map_err(|error| failed(&error.message))?;
-    let inherited = [MARKS, COMPLETE].map(|name| (name, state.lookup(name).unwrap_or_default()));
+    let inherited = [SECRET_MARKS, COMPLETE].map(|name| (name, state.lookup(name).unwrap_or_default()));
     let of_loop = [("_rows", rows.clone()), ("_keep", keep), (DEPTH, Value::from(depth + 1)), (IN_ROW, true.into())];
     let own = few_names(of_loop.into_iter().chain(inherited));
     let context = minijinja::value::merge_maps([names.clone(), own]);

@@ -1,8 +1,7 @@
 //! What a context does with secrets: it opens them for a text that is never shown, and finds placeholders that are left.
 
 use super::engine::Context;
-use super::functions::url_part;
-use super::secret_filters::{HASH_OF, MARKS, OPEN, VALUES, VISIBLE};
+use super::secret_filters::{HASH_OF, OPEN, SECRET_MARKS, SECRET_VALUES, VISIBLE, contains_in_any_form};
 use serde_json::json;
 
 impl Context {
@@ -16,25 +15,36 @@ impl Context {
     /// `bcrypt` fail there.
     #[must_use]
     pub fn for_visible_text(&self) -> Self {
-        self.with(&json!({ VISIBLE: self.shared(MARKS).is_some() }))
+        self.with(&json!({ VISIBLE: self.shared(SECRET_MARKS).is_some() }))
     }
 
     /// The placeholder of a secret or a hash in a text that this context has rendered, if the context knows secrets.
     pub fn placeholder_in(&self, text: &str) -> Option<String> {
-        let serde_json::Value::Object(marks) = self.get(MARKS)? else { return None };
+        let serde_json::Value::Object(marks) = self.get(SECRET_MARKS)? else { return None };
         if contains_in_any_form(text, HASH_OF) {
             return Some(format!("{HASH_OF}…>"));
         }
-        // The secrets of a test case have no values, so there `reveal` gives the placeholder.
-        let revealed = self.shared(OPEN).and_then(|_| self.get(VALUES)).unwrap_or_default();
-        let mut placeholders = marks.into_iter().map(|(placeholder, _)| placeholder);
-        placeholders
-            .find(|placeholder| contains_in_any_form(text, placeholder) && revealed[placeholder] != *placeholder)
+        marks
+            .into_iter()
+            .map(|(placeholder, _)| placeholder)
+            .find(|placeholder| contains_in_any_form(text, placeholder))
     }
-}
 
-/// Whether a text has a placeholder as it is, or encoded for a URL or for XML.
-fn contains_in_any_form(text: &str, placeholder: &str) -> bool {
-    let in_xml = placeholder.replace('<', "&lt;").replace('>', "&gt;");
-    [placeholder, &url_part(placeholder), &in_xml].into_iter().any(|form| text.contains(form))
+    /// Whether `reveal` works once this context is opened.
+    pub fn has_values_of_secrets(&self) -> bool {
+        self.shared(SECRET_VALUES).is_some()
+    }
+
+    /// In a test case the value of a secret is its placeholder. This context has another text for such values, so a
+    /// placeholder that it renders was not revealed.
+    #[must_use]
+    pub fn with_made_up_values(&self) -> Self {
+        let Some(serde_json::Value::Object(mut values)) = self.get(SECRET_VALUES) else { return self.clone() };
+        for (placeholder, value) in &mut values {
+            if value == placeholder {
+                *value = "made up".into();
+            }
+        }
+        self.with(&json!({ SECRET_VALUES: values }))
+    }
 }

@@ -3,18 +3,20 @@
 //! A context has `<secret NAME>` in place of a value, and the filters keep it so. Only an *open* context, whose output goes
 //! to a host or a service and nowhere else, gets a value or a hash from them.
 
+use super::functions::url_part;
 use crate::primitives::Digest;
 use minijinja::{Environment, Error, ErrorKind, State, Value};
-use serde_json::Map;
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
 // Names in a context. No template can write them.
 pub(super) const OPEN: &str = "$open";
 pub(super) const VISIBLE: &str = "$visible";
-pub(super) const MARKS: &str = "$marks";
 pub(super) const IN_ROW: &str = "$in_row";
-pub(super) const VALUES: &str = "$values";
+/// The name of a map in a context: the mark of each secret, by `<secret NAME>`.
+pub const SECRET_MARKS: &str = "$marks";
+/// The same for the values that are known. Without this map, `reveal` fails.
+pub const SECRET_VALUES: &str = "$values";
 
 /// How the placeholder of a hash begins.
 pub(super) const HASH_OF: &str = "<bcrypt of ";
@@ -24,17 +26,9 @@ const BCRYPT_COST: u32 = 10;
 
 /// Registers the filters.
 pub(super) fn add_to(engine: &mut Environment<'_>) {
-    engine.add_filter("mark", |state: &State, secret: &str| entry(state, MARKS, secret));
+    engine.add_filter("mark", |state: &State, secret: &str| entry(state, SECRET_MARKS, secret));
     engine.add_filter("reveal", reveal);
     engine.add_filter("bcrypt", bcrypt);
-}
-
-/// The names that `mark` and `reveal` need in a context. Both maps are by `<secret NAME>`.
-pub fn names_of_secrets(
-    marks: Map<String, serde_json::Value>,
-    values: Map<String, serde_json::Value>,
-) -> Map<String, serde_json::Value> {
-    Map::from_iter([(MARKS.to_owned(), marks.into()), (VALUES.to_owned(), values.into())])
 }
 
 /// Fails inside `where` and `each`, whose results are kept for later use, and in a text that messages show. A service would
@@ -53,10 +47,7 @@ fn is_open(state: &State) -> Result<bool, Error> {
 fn entry(state: &State, map: &str, secret: &str) -> Result<Value, Error> {
     let map = state.lookup(map).filter(|map| !map.is_undefined());
     let map = map.ok_or_else(|| {
-        failed(
-            "no secrets are known here: only `same` and the probes of a `resource`, and those of a setting with \
-             differences=#true, have `mark` and `reveal`; see `esplan manual module-settings`",
-        )
+        failed("no secrets are known here; use them in a probe of a `resource`: `esplan manual module-settings`")
     })?;
     // The message does not repeat the text, which may be a value.
     let found = map.get_attr(secret).ok().filter(|found| !found.is_undefined());
@@ -64,7 +55,7 @@ fn entry(state: &State, map: &str, secret: &str) -> Result<Value, Error> {
 }
 
 fn reveal(state: &State, secret: &str) -> Result<Value, Error> {
-    if is_open(state)? { entry(state, VALUES, secret) } else { Ok(secret.into()) }
+    if is_open(state)? { entry(state, SECRET_VALUES, secret) } else { Ok(secret.into()) }
 }
 
 /// The salt follows from a text, so that a file has the same bytes in each run. bcrypt reads the first 72 bytes of a password.
@@ -92,12 +83,23 @@ fn bcrypt(state: &State, password: &str, salted_with: &str) -> Result<String, Er
 /// A text with the values of the known secrets in place of their placeholders.
 fn with_values(state: &State, text: &str) -> Result<String, Error> {
     let mut revealed = text.to_owned();
-    for placeholder in state.lookup(MARKS).unwrap_or_default().try_iter().into_iter().flatten() {
-        if let Some(placeholder) = placeholder.as_str().filter(|placeholder| text.contains(placeholder)) {
-            revealed = revealed.replace(placeholder, &entry(state, VALUES, placeholder)?.to_string());
+    for placeholder in state.lookup(SECRET_MARKS).unwrap_or_default().try_iter().into_iter().flatten() {
+        let Some(placeholder) = placeholder.as_str().filter(|one| contains_in_any_form(text, one)) else { continue };
+        let value = entry(state, SECRET_VALUES, placeholder)?.to_string();
+        revealed = revealed.replace(placeholder, &value);
+        // In a test case the placeholder is the value.
+        if value != placeholder && contains_in_any_form(&revealed, placeholder) {
+            return Err(failed("a filter has changed the placeholder of a secret"));
         }
     }
     Ok(revealed)
+}
+
+/// Whether a text has a placeholder in upper or lower case: as it is, or encoded for a URL or for XML.
+pub(super) fn contains_in_any_form(text: &str, placeholder: &str) -> bool {
+    let text = text.to_ascii_lowercase();
+    let in_xml = placeholder.replace('<', "&lt;").replace('>', "&gt;");
+    [placeholder, &url_part(placeholder), &in_xml].into_iter().any(|form| text.contains(&form.to_ascii_lowercase()))
 }
 
 fn failed(message: &str) -> Error {
@@ -106,13 +108,13 @@ fn failed(message: &str) -> Error {
 
 #[cfg(test)]
 mod tests {
-    use super::names_of_secrets;
+    use super::{SECRET_MARKS, SECRET_VALUES};
     use crate::expr::Context;
-    use serde_json::{Map, json};
+    use serde_json::json;
 
     fn context() -> Context {
-        let one = |value: &str| Map::from_iter([("<secret app>".to_owned(), value.into())]);
-        Context::new(&json!({ "password": "<secret app>" })).with(&names_of_secrets(one("0a1b"), one("hunter2")).into())
+        let one = |value: &str| json!({ "<secret app>": value });
+        Context::new(&json!({ "password": "<secret app>", SECRET_MARKS: one("0a1b"), SECRET_VALUES: one("hunter2") }))
     }
 
     #[test]
@@ -128,6 +130,14 @@ mod tests {
     fn a_secret_that_is_not_revealed_is_hashed_by_its_value() {
         let hash = context().opened().render("{{ ('app:' ~ password) | bcrypt('app') }}").unwrap();
         assert!(bcrypt::verify("app:hunter2", &hash).unwrap(), "{hash}");
+    }
+
+    #[test]
+    fn a_changed_placeholder_is_not_hashed() {
+        for filter in ["upper", "url_part"] {
+            let error = context().opened().eval(&format!("password | {filter} | bcrypt('app')")).unwrap_err();
+            assert!(error.message.contains("changed the placeholder"), "{error}");
+        }
     }
 
     #[test]

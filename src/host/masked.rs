@@ -4,7 +4,7 @@
 use super::{
     AwaitedWork, Claim, CommandProgress, Heartbeats, HookTime, Host, HostError, JobEnd, LockGuard, LogBatch, LogQuery,
     LogReader, NO_HEARTBEATS, ObservationRequest, Op, PathTester, ProcessState, ProcessWatch, Question, Services,
-    SigningRequests, SilenceRequest, ToolStreams, WantedJournals, WorkLeft,
+    SigningRequests, SilenceRequest, ToolStreams, WantedJournals, WorkLeft, WriteError,
 };
 use crate::desired::{DesiredHost, DesiredJob, DesiredTool, HeartbeatFlow, HeartbeatSender, Instance, PortAddress};
 use crate::history::JournalText;
@@ -269,16 +269,18 @@ impl Services for MaskedServices {
         self.services.read_setting(service, setting).await.map_err(|why| self.masker.masked(why))
     }
 
-    async fn write_setting(&self, service: &ServiceName, setting: &Name, value: &Value) -> Result<(), String> {
-        self.services.write_setting(service, setting, value).await.map_err(|why| self.masker.masked(why))
+    async fn write_setting(&self, service: &ServiceName, setting: &Name, value: &Value) -> Result<(), WriteError> {
+        let written = self.services.write_setting(service, setting, value).await;
+        written.map_err(|error| WriteError { why: self.masker.masked(error.why), ..error })
     }
 
     async fn read_own_setting(&self, instance: &InstanceId, setting: &Name) -> Result<Value, String> {
         self.services.read_own_setting(instance, setting).await.map_err(|why| self.masker.masked(why))
     }
 
-    async fn write_own_setting(&self, instance: &InstanceId, setting: &Name, value: &Value) -> Result<(), String> {
-        self.services.write_own_setting(instance, setting, value).await.map_err(|why| self.masker.masked(why))
+    async fn write_own_setting(&self, instance: &InstanceId, setting: &Name, value: &Value) -> Result<(), WriteError> {
+        let written = self.services.write_own_setting(instance, setting, value).await;
+        written.map_err(|error| WriteError { why: self.masker.masked(error.why), ..error })
     }
 
     async fn call(&self, instance: &InstanceId, when: HookTime, index: usize) -> Result<(), String> {

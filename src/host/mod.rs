@@ -15,6 +15,7 @@ mod silence;
 mod tls;
 mod tool;
 mod work;
+mod write_error;
 
 pub use command::{CommandProgress, CommandState};
 pub use heartbeats::{Heartbeats, NO_HEARTBEATS, WRITERS_AT_ONCE};
@@ -27,6 +28,7 @@ pub use silence::SilenceRequest;
 pub use tls::{SigningRequests, TlsWork};
 pub use tool::{ToolInput, ToolOutput, ToolStreams};
 pub use work::{AwaitedWork, WorkLeft, WorkPieces};
+pub use write_error::WriteError;
 
 use crate::desired::{DesiredHost, DesiredJob, DesiredTool, Instance, PortAddress};
 use crate::history::JournalText;
@@ -245,7 +247,7 @@ pub trait Services: Send + Sync {
         service: &ServiceName,
         setting: &Name,
         value: &serde_json::Value,
-    ) -> Result<(), String>;
+    ) -> Result<(), WriteError>;
     /// Reads a setting that each instance has for itself.
     async fn read_own_setting(&self, instance: &InstanceId, setting: &Name) -> Result<serde_json::Value, String>;
     /// Writes a setting that each instance has for itself.
@@ -254,7 +256,7 @@ pub trait Services: Send + Sync {
         instance: &InstanceId,
         setting: &Name,
         value: &serde_json::Value,
-    ) -> Result<(), String>;
+    ) -> Result<(), WriteError>;
     /// Sends the request of the `index`-th hook of a list.
     async fn call(&self, instance: &InstanceId, when: HookTime, index: usize) -> Result<(), String>;
     /// What is still to be moved away from an instance before its removal.

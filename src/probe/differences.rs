@@ -3,7 +3,7 @@
 
 use super::scope::ProbeScope;
 use super::source::ProbeSource;
-use crate::expr::names_of_secrets;
+use crate::expr::{SECRET_MARKS, SECRET_VALUES};
 use crate::model::{SecretRef, ServiceSetting};
 use serde_json::{Map, Value};
 
@@ -24,16 +24,23 @@ impl ProbeScope<'_> {
         }
         if setting.differences {
             scope.subject = self.subject.or_else(declared);
-            scope.names.extend(self.secrets());
+            scope.add_marks_of_secrets();
+            scope.add_values_of_secrets();
         }
         Ok(Some(scope))
     }
 
-    fn secrets(&self) -> Map<String, Value> {
-        let (mut marks, mut values) = (Map::new(), Map::new());
+    /// With the marks, requests recognise the placeholders of secrets.
+    pub(super) fn add_marks_of_secrets(&mut self) {
+        let secrets = self.platform.secrets.iter();
+        let marks = secrets.map(|(name, secret)| (SecretRef(name.clone()).shown(), secret.mark().to_string()));
+        self.names.insert(SECRET_MARKS.to_owned(), marks.collect());
+    }
+
+    fn add_values_of_secrets(&mut self) {
+        let mut values = Map::new();
         for (name, secret) in &self.platform.secrets {
             let shown = SecretRef(name.clone()).shown();
-            marks.insert(shown.clone(), secret.mark().to_string().into());
             // The secrets of a test case have no values.
             let value = match self.source {
                 ProbeSource::Case(_) => Some(shown.clone()),
@@ -41,7 +48,7 @@ impl ProbeScope<'_> {
             };
             values.extend(value.map(|value| (shown, value.into())));
         }
-        names_of_secrets(marks, values)
+        self.names.insert(SECRET_VALUES.to_owned(), values.into());
     }
 }
 

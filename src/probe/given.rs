@@ -28,6 +28,8 @@ pub struct ProbeRecord {
     pub requests: Vec<String>,
     /// Why requests got no answer although their instance is not down: mistakes of the case.
     pub unanswered: Vec<String>,
+    /// Why requests could not be rendered: mistakes of the module.
+    pub unrendered: Vec<String>,
     /// Each probe whose answer was judged, with the verdict.
     pub judged: Vec<(Probe, Verdict)>,
 }
@@ -63,6 +65,10 @@ impl GivenAnswers {
 
     pub(super) fn judged(&self, probe: &Probe, verdict: &Verdict) {
         self.record().judged.push((probe.clone(), verdict.clone()));
+    }
+
+    pub(super) fn note_unrendered(&self, error: &ProbeError) {
+        self.record().unrendered.push(error.to_string());
     }
 
     /// Like [`super::exchange::Exchange::answer`].

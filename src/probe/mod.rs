@@ -50,6 +50,7 @@ mod traffic;
 mod tunnels;
 mod values;
 mod work_left;
+mod writes;
 mod zone_losses;
 
 pub use collect::{LOOK_WITHIN, observe_services, observe_services_once};

@@ -189,27 +189,37 @@ fn render(template: &Template, context: &Context) -> Result<String, ProbeError> 
 
 /// Renders a path, a line, a word of a command or a broker's settings. Messages and process lists show these, so they can have no secret.
 fn render_visible(template: &Template, context: &Context) -> Result<String, ProbeError> {
-    without_placeholder(render(template, &context.for_visible_text())?, context)
+    let text = render(template, &context.for_visible_text())?;
+    refuse_placeholder(&text, context)?;
+    Ok(text)
 }
 
-/// No message repeats a body, so only there `reveal` gives values. An error may quote one of them, so only the error
-/// of a rendering without them is shown.
+/// No message repeats a body, so only there `reveal` gives values.
 fn render_body(body: &Template, context: &Context) -> Result<Hidden, ProbeError> {
-    let opened = context.opened();
-    if let Ok(text) = opened.render(&body.0) {
-        return Ok(Hidden::new(&without_placeholder(text, &opened)?));
+    let text = render_with_secrets(body, context)?;
+    if context.placeholder_in(&text).is_some() {
+        // In a test case `reveal` gives the placeholder too.
+        refuse_placeholder(&render_with_secrets(body, &context.with_made_up_values())?, context)?;
+    }
+    Ok(Hidden::new(&text))
+}
+
+/// An error may quote a value or its hash, so only that of a rendering without the real values is shown.
+fn render_with_secrets(body: &Template, context: &Context) -> Result<String, ProbeError> {
+    let rendered = render(body, &context.opened());
+    if rendered.is_ok() || !context.has_values_of_secrets() {
+        return rendered;
     }
     render(body, context)?;
-    let why =
-        "its body fails with the values of its secrets; check what the module gives to `reveal` and takes from it";
+    let why = "its body fails with the values of its secrets; apply `reveal` or `bcrypt` to the secret itself, before any other filter";
     Err(ProbeError::Request(why.to_owned()))
 }
 
 /// A service would take `<secret NAME>` as the password, and anyone could guess it.
-fn without_placeholder(text: String, context: &Context) -> Result<String, ProbeError> {
-    let Some(placeholder) = context.placeholder_in(&text) else { return Ok(text) };
+fn refuse_placeholder(text: &str, context: &Context) -> Result<(), ProbeError> {
+    let Some(placeholder) = context.placeholder_in(text) else { return Ok(()) };
     Err(ProbeError::Request(format!(
-        "it would send the text `{placeholder}`; apply `reveal` or `bcrypt` to the secret in the `body` of an `http` probe"
+        "it would send the text `{placeholder}`; only the `body` of a resource's `http` probe can send a secret, with `reveal` or `bcrypt`"
     )))
 }
 
@@ -264,16 +274,16 @@ fn authority(address: &str, port: u16) -> String {
 mod tests {
     use super::render_body;
     use crate::diag::{Span, Spanned};
-    use crate::expr::{COMPLETE, Context, names_of_secrets};
+    use crate::expr::{COMPLETE, Context, SECRET_MARKS, SECRET_VALUES};
     use crate::model::Template;
-    use serde_json::{Map, json};
+    use serde_json::json;
 
     /// No module's case can show this, because its secrets have no values.
     #[test]
     fn a_body_has_the_value_of_a_secret_or_is_refused() {
-        let one = |value: &str| Map::from_iter([("<secret app>".to_owned(), value.into())]);
-        let secrets = names_of_secrets(one("0a1b"), one("hunter2"));
-        let context = Context::new(&json!({ "password": "<secret app>", COMPLETE: true })).with(&secrets.into());
+        let one = |value: &str| json!({ "<secret app>": value });
+        let secrets = json!({ SECRET_MARKS: one("0a1b"), SECRET_VALUES: one("hunter2") });
+        let context = Context::new(&json!({ "password": "<secret app>", COMPLETE: true })).with(&secrets);
         let template = |text: &str| Template(Spanned::new(text.to_owned(), Span::default()));
         let body = |text| render_body(&template(text), &context).map_err(|error| error.to_string());
         assert_eq!(body("{{ password | reveal }}").unwrap().expose(), "hunter2");

@@ -4,6 +4,7 @@ use super::scope::ProbeScope;
 use super::source::ProbeSource;
 use crate::desired::entries_by_name;
 use crate::expr::{COMPLETE, Context, ExprError};
+use crate::host::WriteError;
 use crate::inventory::printable;
 use crate::model::{EntryState, Expr, Probe, Resource, ResourceEntries, ServiceSetting};
 use serde_json::{Map, Value, json};
@@ -38,7 +39,7 @@ pub(super) async fn write(
     setting: &ServiceSetting,
     entries: &ResourceEntries,
     scope: &ProbeScope<'_>,
-) -> Result<(), String> {
+) -> Result<(), WriteError> {
     let (ResourceEntries::Declared(resource) | ResourceEntries::Undeclared(resource)) = entries;
     let no_api = || format!("the service has no API for its {} yet", resource.name);
     let found = differences(setting, entries, scope).await?.ok_or_else(no_api)?;
@@ -59,9 +60,9 @@ pub(super) async fn write(
 }
 
 /// An error that names these entries, if there are any.
-fn none_of(differences: &[&EntryDifference], says: &str) -> Result<(), String> {
+fn none_of(differences: &[&EntryDifference], says: &str) -> Result<(), WriteError> {
     let names: Vec<&str> = differences.iter().map(|one| one.name.as_str()).collect();
-    if names.is_empty() { Ok(()) } else { Err(printable(&format!("{}: {says}", names.join(", ")), LONGEST)) }
+    if names.is_empty() { Ok(()) } else { Err(printable(&format!("{}: {says}", names.join(", ")), LONGEST).into()) }
 }
 
 async fn send(
@@ -69,7 +70,7 @@ async fn send(
     differences: &[&EntryDifference],
     resource: &Resource,
     scope: &ProbeScope<'_>,
-) -> Result<(), String> {
+) -> Result<(), WriteError> {
     let at_once = if resource.together { differences.len().max(1) } else { 1 };
     for chunk in differences.chunks(at_once) {
         let mut scope = scope.clone();
@@ -80,9 +81,10 @@ async fn send(
             scope.names.extend([("row".to_owned(), only.row.clone()), ("present".to_owned(), only.present.clone())]);
         }
         let entry = only.map_or_else(String::new, |one| format!("{}: ", printable(&one.name, LONGEST)));
-        let verdict = scope.verdict(request).await;
-        if !verdict.holds() {
-            return Err(format!("{entry}{}", verdict.says));
+        if let Err(error) = scope.write(request).await {
+            // The next try reads the entry again, and may be able to render that.
+            let is_permanent = error.is_permanent && !request.kind.uses("present");
+            return Err(WriteError { why: format!("{entry}{error}"), is_permanent });
         }
     }
     Ok(())

@@ -98,7 +98,7 @@ impl<'a> ProbeScope<'a> {
     }
 
     /// The scope with the instances of the service that a probe names in `of`; `None` for a probe of the service itself.
-    fn of_used_service(&self, probe: &Probe) -> Option<Self> {
+    pub(super) fn of_used_service(&self, probe: &Probe) -> Option<Self> {
         // The names in an `about.json` come from a host, so the declared ones are preferred. A removed instance still asks
         // with its own names if it is the subject, or if no declared member is left.
         let declared = self.members.iter().find(|member| self.platform.declared.contains_key(&member.id));
@@ -170,7 +170,7 @@ impl<'a> ProbeScope<'a> {
     }
 
     /// The context of expressions: that of the instance that the question is about, else of the probed one.
-    fn context(&self, probed: &Instance, readers: AnswerReaders<'_>) -> Context {
+    pub(super) fn context(&self, probed: &Instance, readers: AnswerReaders<'_>) -> Context {
         if let Some(client) = &self.client {
             return client.context.clone();
         }
@@ -207,7 +207,10 @@ impl<'a> ProbeScope<'a> {
                     request_text = format!("{}: {request}", instance.id);
                     self.source.answer(self.platform, target, probe, &request, &watch).await
                 }
-                Err(error) => Err(error),
+                Err(error) => {
+                    self.source.note_unrendered(&error);
+                    Err(error)
+                }
             };
             if !matches!(outcome, Err(ProbeError::Dial(DialError::Unreachable(_)))) {
                 break;

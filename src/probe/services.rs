@@ -7,9 +7,9 @@ use super::judge;
 use super::running::RunningInstances;
 use super::scope::ProbeScope;
 use super::source::ProbeSource;
-use super::values::{ERROR, ask, ask_for_rule, holds_or_error, own_setting, question, read, status_line, write};
+use super::values::{ERROR, ask, ask_for_rule, own_setting, question, read, status_line, write};
 use crate::desired::{DesiredService, Instance, Platform};
-use crate::host::{AwaitedWork, Heartbeats, HookTime, Question, Services, SilenceRequest, WorkLeft};
+use crate::host::{AwaitedWork, Heartbeats, HookTime, Question, Services, SilenceRequest, WorkLeft, WriteError};
 use crate::inventory::{ValueReading, Verdict, printable};
 use crate::model::{
     Digest, FaultRule, Gate, Hook, InstanceId, KnownFault, Name, SafetyRule, ServiceGate, ServiceName, ServiceSetting,
@@ -310,7 +310,7 @@ impl Services for Prober {
         read(setting, &scope).await
     }
 
-    async fn write_setting(&self, service: &ServiceName, setting: &Name, value: &Value) -> Result<(), String> {
+    async fn write_setting(&self, service: &ServiceName, setting: &Name, value: &Value) -> Result<(), WriteError> {
         let (setting, scope) = self.setting(service, setting)?;
         write(setting, scope, value).await
     }
@@ -323,7 +323,7 @@ impl Services for Prober {
         }
     }
 
-    async fn write_own_setting(&self, instance: &InstanceId, setting: &Name, value: &Value) -> Result<(), String> {
+    async fn write_own_setting(&self, instance: &InstanceId, setting: &Name, value: &Value) -> Result<(), WriteError> {
         let (declared, scope) = self.scope_of(instance)?;
         write(own_setting(declared, setting)?, scope, value).await
     }
@@ -332,7 +332,7 @@ impl Services for Prober {
         let (declared, scope) = self.scope_of(instance)?;
         // The caller repeats the request and decides what a failure means, since it reports each try.
         match when.hooks_of(&declared.module).get(index) {
-            Some(Hook::Call { probe, .. }) => holds_or_error(scope.verdict(probe).await),
+            Some(Hook::Call { probe, .. }) => Ok(scope.write(probe).await?),
             _ => Err(format!("hook {index} of module {} is not a call", declared.module.name.value)),
         }
     }

@@ -3,7 +3,7 @@
 use super::scope::ProbeScope;
 use super::services::Prober;
 use super::target::AskingClient;
-use super::values::{ask, holds_or_error};
+use super::values::ask;
 use crate::desired::Platform;
 use crate::host::SilenceRequest;
 use serde_json::{Value, json};
@@ -35,7 +35,7 @@ impl Prober {
         let client = AskingClient { context, hosts: platform.hosts.values().take(MOST_HOSTS).collect() };
         let scope = ProbeScope { client: Some(client), ..scope };
         if request.lasts.is_none() {
-            return holds_or_error(scope.verdict(&rule.end).await).map(|()| None);
+            return scope.write(&rule.end).await.map(|()| None).map_err(String::from);
         }
         match ask(&rule.set, &scope).await? {
             Value::String(id) => Ok(Some(id)),

@@ -87,6 +87,13 @@ impl ProbeSource {
         verdict
     }
 
+    /// Tells a case that its module can't render a request.
+    pub(super) fn note_unrendered(&self, error: &ProbeError) {
+        if let Self::Case(given) = self {
+            given.note_unrendered(error);
+        }
+    }
+
     /// The controller's clock in milliseconds since 1970, for expressions over times that services report.
     pub(super) fn now(&self) -> u64 {
         if matches!(self, Self::Case(_)) {

@@ -3,7 +3,8 @@
 use super::scope::ProbeScope;
 use super::{differences, resources};
 use crate::desired::Instance;
-use crate::inventory::{Verdict, printable};
+use crate::host::WriteError;
+use crate::inventory::printable;
 use crate::model::{Name, ProbeOn, ServiceSetting, StatusLine, ValueProbe};
 use serde_json::Value;
 
@@ -21,7 +22,7 @@ pub(super) async fn ask(question: &ValueProbe, scope: &ProbeScope<'_>) -> Result
     value.map_err(|error| printable(&format!("{}; no value can be read from that: {error}", result.answer_text), ERROR))
 }
 
-pub(super) async fn write(setting: &ServiceSetting, scope: ProbeScope<'_>, value: &Value) -> Result<(), String> {
+pub(super) async fn write(setting: &ServiceSetting, scope: ProbeScope<'_>, value: &Value) -> Result<(), WriteError> {
     let Some(mut scope) = scope.of_setting(setting)? else { return Ok(()) };
     if let Some(entries) = &setting.entries {
         return resources::write(setting, entries, &scope).await;
@@ -32,11 +33,9 @@ pub(super) async fn write(setting: &ServiceSetting, scope: ProbeScope<'_>, value
         return Ok(());
     }
     scope.names.insert("value".to_owned(), value);
-    holds_or_error(scope.verdict(&setting.write).await)
-}
-
-pub(super) fn holds_or_error(verdict: Verdict) -> Result<(), String> {
-    if verdict.holds() { Ok(()) } else { Err(verdict.says) }
+    let written = scope.write(&setting.write).await;
+    // The next try reads the differences again, and may be able to render those.
+    written.map_err(|error| WriteError { is_permanent: error.is_permanent && !setting.differences, ..error })
 }
 
 pub(super) async fn status_line(scope: &ProbeScope<'_>, line: &StatusLine) -> String {

@@ -42,6 +42,8 @@ pub struct Faults {
     pub never_safe: BTreeSet<Name>,
     /// Settings whose writes fail.
     pub unwritable: BTreeSet<Name>,
+    /// Settings whose modules can't render the request that writes them.
+    pub unrenderable: BTreeSet<Name>,
     /// How long the write of a setting takes, also one that fails.
     pub write_takes: Duration,
     /// Hosts on which the command of a maintenance fails.

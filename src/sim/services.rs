@@ -5,7 +5,7 @@ use super::faults::{FaultTime, ReadTarget};
 use super::placement::{PLACEMENT_RULE, keeps_enough_copies};
 use super::trace::Effect;
 use crate::desired::Instance;
-use crate::host::{AwaitedWork, Heartbeats, HookTime, Question, Services, SilenceRequest, WorkLeft};
+use crate::host::{AwaitedWork, Heartbeats, HookTime, Question, Services, SilenceRequest, WorkLeft, WriteError};
 use crate::inventory::{ValueReading, Verdict};
 use crate::model::{BackupSection, BackupStage, Digest, InstanceId, Name, ServiceName};
 use async_trait::async_trait;
@@ -117,7 +117,7 @@ impl Services for SimServices {
         Ok(self.cluster.setting(service, setting))
     }
 
-    async fn write_setting(&self, service: &ServiceName, setting: &Name, value: &Value) -> Result<(), String> {
+    async fn write_setting(&self, service: &ServiceName, setting: &Name, value: &Value) -> Result<(), WriteError> {
         let number = self.cluster.operation_begins().await;
         if !self.is_kept_by_other_service(service, setting) {
             self.answers(service)?;
@@ -129,7 +129,10 @@ impl Services for SimServices {
         {
             let mut world = self.cluster.world();
             if world.faults.unwritable.contains(setting) {
-                return Err(format!("{service} refuses to write {setting}"));
+                return Err(format!("{service} refuses to write {setting}").into());
+            }
+            if world.faults.unrenderable.contains(setting) {
+                return Err(WriteError { why: "the request can't be made".to_owned(), is_permanent: true });
             }
             let same = |name: &ServiceName, other: &Name| name == service && other == setting;
             let records = world.hosts.values().flat_map(|machine| machine.undo.values());
@@ -222,7 +225,7 @@ impl Services for SimServices {
             .ok_or_else(|| format!("{instance} has no setting {setting} of its own"))
     }
 
-    async fn write_own_setting(&self, instance: &InstanceId, setting: &Name, value: &Value) -> Result<(), String> {
+    async fn write_own_setting(&self, instance: &InstanceId, setting: &Name, value: &Value) -> Result<(), WriteError> {
         self.read_own_setting(instance, setting).await?;
         self.cluster.set_own_setting(instance, setting, value.clone());
         Ok(())

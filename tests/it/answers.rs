@@ -177,7 +177,7 @@ async fn outcome(case: &Case, platform: &Arc<Platform>) -> (bool, String) {
         }
         Some("write") => {
             let written = prober.write_setting(&service("write"), &name("setting"), &case.ask["value"]).await;
-            return told(written.map(|()| "written".to_owned()));
+            return told(written.map(|()| "written".to_owned()).map_err(String::from));
         }
         Some("call") => {
             let hook = usize::try_from(case.ask["hook"].as_u64().expect("a number")).expect("a small one");

@@ -7,7 +7,7 @@ use async_trait::async_trait;
 use es_cluster::apply::{self, Cancel, EventKind};
 use es_cluster::desired::{Instance, Platform};
 use es_cluster::host::{
-    AwaitedWork, Connections, Heartbeats, HookTime, Host, Question, Services, SilenceRequest, WorkLeft,
+    AwaitedWork, Connections, Heartbeats, HookTime, Host, Question, Services, SilenceRequest, WorkLeft, WriteError,
 };
 use es_cluster::inventory::{Inventory, ValueReading, Verdict};
 use es_cluster::model::{Digest, HostName, InstanceId, Name, ServiceName};
@@ -118,7 +118,7 @@ impl Services for NotingStore {
         unreachable!("the store has no setting")
     }
 
-    async fn write_setting(&self, _: &ServiceName, _: &Name, _: &Value) -> Result<(), String> {
+    async fn write_setting(&self, _: &ServiceName, _: &Name, _: &Value) -> Result<(), WriteError> {
         unreachable!("the store has no setting")
     }
 
@@ -154,8 +154,8 @@ impl Services for NotingStore {
         Err(format!("{instance} has no setting {setting} of its own"))
     }
 
-    async fn write_own_setting(&self, instance: &InstanceId, setting: &Name, _: &Value) -> Result<(), String> {
-        Err(format!("{instance} has no setting {setting} of its own"))
+    async fn write_own_setting(&self, instance: &InstanceId, setting: &Name, _: &Value) -> Result<(), WriteError> {
+        Err(format!("{instance} has no setting {setting} of its own").into())
     }
 
     async fn work_left(&self, _: &AwaitedWork) -> WorkLeft {

@@ -62,6 +62,7 @@ fn mistakes_in_a_resource_are_found_when_its_module_is_read() {
     for (from, to, says) in [
         ("ours \"", "// \"", "a resource with `delete` needs `ours`"),
         ("resource \"queues\"", "resource \"queues\" together=#true", "with `together` a request has no `row`"),
+        ("resource \"queues\"", "resource \"queues\" before-start=#true", "the service itself can't answer yet"),
         ("params {", "params { rows type=\"int\" default=1;", "a resource has a variable `rows`"),
     ] {
         let module = module_of_guide("mailer").replace(from, to);
@@ -215,6 +216,12 @@ fn no_command_and_no_path_gets_the_name_of_a_secret_as_a_password() {
     assert_not_sent(r#"http "POST" "/add?p={{ password | reveal | url_part }}""#, only_in_a_body);
     assert_not_sent(r#"http "POST" "/add?p={{ password | url_part }}""#, "would send the text `<secret word>`");
     assert_not_sent(r#"exec "/add" "{{ password }}""#, "would send the text `<secret word>`");
+    for body in ["password", "password | upper", "password | reveal ~ password"] {
+        assert_not_sent(
+            &format!(r#"http "POST" "/add" body="{{{{ {body} }}}}""#),
+            "would send the text `<secret word>`",
+        );
+    }
     assert_not_sent(r#"tcp send="/add {{ password }}""#, "would send the text `<secret word>`");
 }
 
@@ -279,13 +286,43 @@ fn the_plan_of_a_case_knows_that_entries_could_not_be_read() {
         drift { has "500"; lacks "nothing to do"; }
     }"#;
     assert_passes("mailer", &module_of_guide("mailer"), case);
+}
 
+#[test]
+fn the_plan_of_a_case_fails_if_a_request_can_not_be_rendered() {
     let case = r#"case "it" {
         roles { mailer on="node1" { queue "a"; } }
         answer "/queues" "{}"
-        drift { has "queues is not written" "row.sise"; }
+        drift { lacks "DELETE"; }
     }"#;
-    assert_passes("mailer", &module_of_guide("mailer").replace("'size': row.size", "'size': row.sise + 1"), case);
+    for (from, to, says) in [
+        ("'size': row.size", "'size': row.sise", "queues can't be written"),
+        ("\"/queues\"", "\"/queues/{{ host.nope }}\"", "the service can't be read"),
+    ] {
+        let module = module_of_guide("mailer").replace(from, to);
+        let did = esplan(with_module("mailer", &module, case).path(), &["modules", "test", "mailer"]);
+        assert!(did.code == 1 && did.stdout.contains(says), "{did:?}");
+    }
+}
+
+#[test]
+fn a_plain_setting_sends_neither_a_secret_nor_its_name() {
+    for (body, says) in [
+        ("password", "would send the text `<secret word>`"),
+        ("password | reveal", "no secrets are known here"),
+        ("password | bcrypt('salt')", "no secrets are known here"),
+    ] {
+        let module = module_of_guide("broker").replace("params {", "params { password type=\"secret\";");
+        let case = format!(
+            r#"case "it" {{
+                secret "word" "WORD" from="env"
+                roles {{ broker on="node1" {{ password "word"; }} }}
+                answer "/settings"
+                writes "runtime-settings" value=1 holds=#false says="{says}" {{ lacks "PUT"; }}
+            }}"#
+        );
+        assert_passes("broker", &module.replace("value | tojson", body), &case);
+    }
 }
 
 #[test]

@@ -2,6 +2,7 @@
 
 use crate::apply::report::{Cause, EventSubject, StepError, seconds};
 use crate::apply::run::{EVEN_PAUSES, EarlyEnd, Run, Unmet, Wait};
+use crate::host::WriteError;
 use crate::model::{InstanceId, Name, ServiceName};
 use crate::plan::StepId;
 use serde_json::Value;
@@ -36,32 +37,51 @@ impl Run<'_> {
 impl SettingAccess<'_> {
     pub(crate) async fn read(self) -> Result<Value, StepError> {
         let services = self.run.connections.services();
-        self.until_done("read", async || match self.instance {
-            Some(instance) => services.read_own_setting(instance, self.name).await,
-            None => services.read_setting(self.service, self.name).await,
+        self.until_done("read", async || {
+            let value = match self.instance {
+                Some(instance) => services.read_own_setting(instance, self.name).await,
+                None => services.read_setting(self.service, self.name).await,
+            };
+            value.map_err(Unmet::unanswered)
         })
         .await
     }
 
     pub(crate) async fn write(self, value: &Value) -> Result<(), StepError> {
         let services = self.run.connections.services();
-        self.until_done("written", async || match self.instance {
-            Some(instance) => services.write_own_setting(instance, self.name, value).await,
-            None => services.write_setting(self.service, self.name, value).await,
+        self.until_done("written", async || {
+            let written = match self.instance {
+                Some(instance) => services.write_own_setting(instance, self.name, value).await,
+                None => services.write_setting(self.service, self.name, value).await,
+            };
+            written.map_err(|error| self.unwritten(error))
         })
         .await
     }
 
+    fn unwritten(self, error: WriteError) -> Unmet {
+        if !error.is_permanent {
+            return Unmet::unanswered(error.why);
+        }
+        let why = format!("{}: {} can't be written: {error}", self.service, self.in_words());
+        Unmet::Fatal(StepError::new(Cause::Setting, why))
+    }
+
+    fn in_words(self) -> String {
+        let name = self.name;
+        self.instance.map_or_else(|| format!("setting {name}"), |id| format!("setting {name} of {id}"))
+    }
+
     /// `done` is "read" or "written".
-    async fn until_done<T>(self, done: &str, access: impl AsyncFn() -> Result<T, String>) -> Result<T, StepError> {
-        let Self { run, step, service, instance, name, ends } = self;
-        let setting = instance.map_or_else(|| format!("setting {name}"), |id| format!("setting {name} of {id}"));
+    async fn until_done<T>(self, done: &str, access: impl AsyncFn() -> Result<T, Unmet>) -> Result<T, StepError> {
+        let Self { run, step, service, ends, .. } = self;
+        let setting = self.in_words();
         let condition = format!("{setting} is {done}");
         let wait = Wait::new(step, EventSubject::Service(service.clone()), &condition, WITHIN);
         // A write that is cut off may still take effect, and heartbeats would never judge it.
         let finishes_check = run.plan.heartbeats.as_ref().is_some_and(|gates| gates.after.contains_key(step));
         let wait = Wait { pauses: EVEN_PAUSES, ends, finishes_check, ..wait };
-        let result = run.wait_for(&wait, async || access().await.map_err(Unmet::unanswered)).await;
+        let result = run.wait_for(&wait, access).await;
         let why = |says: &str| format!("{service}: {setting} could not be {done} within {}: {says}", seconds(WITHIN));
         result.map_err(|trouble| trouble.expired_as(why).gate_as(Cause::Setting))
     }

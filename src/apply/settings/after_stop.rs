@@ -32,7 +32,7 @@ impl Run<'_> {
         let services = self.connections.services();
         let value = services.read_setting(&instance.service, &setting.setting).await?;
         match instance.drained_value(setting, &value).map_err(|error| error.to_string())? {
-            Some(to) => services.write_setting(&instance.service, &setting.setting, &to).await,
+            Some(to) => services.write_setting(&instance.service, &setting.setting, &to).await.map_err(String::from),
             None => Ok(()),
         }
     }

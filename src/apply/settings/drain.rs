@@ -139,7 +139,7 @@ impl UndoLog<'_> {
         let written = retried(async || {
             self.run.locks_held().await.map_err(|trouble| trouble.why)?;
             let value = services.read_setting(service, setting).await?;
-            services.write_setting(service, setting, &value).await
+            services.write_setting(service, setting, &value).await.map_err(String::from)
         });
         let Err(why) = written.await else { return Ok(()) };
         self.run.locks_held().await?;

@@ -349,6 +349,11 @@ impl ProbeKind {
         }
     }
 
+    /// Whether the path, body, line or command of its request uses a variable.
+    pub fn uses(&self, name: &str) -> bool {
+        self.texts().iter().any(|text| crate::expr::template_names(&text.0).is_ok_and(|used| used.contains(name)))
+    }
+
     /// Whether the server of this protocol reads its key only as PKCS #8. Its pinned modules can't say so.
     pub(super) const fn server_reads_only_pkcs8(&self) -> bool {
         matches!(self, Self::Kafka(_))

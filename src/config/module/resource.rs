@@ -2,7 +2,7 @@
 
 use super::kinds::expr;
 use super::names;
-use super::probe::{Probe, Use, ValueProbe, one_probe, value_probe};
+use super::probe::{Probe, ProbeKind, Use, ValueProbe, one_probe, value_probe};
 use super::scope::Scope;
 use super::texts::{Expr, Template};
 use crate::config::read::{Node, Part, arg, child, flag, name, node, parts, prop, span, text};
@@ -134,6 +134,13 @@ fn check_resource(resource: &Resource, node: &Node<'_>, scope: &Scope) {
         let diag = Diag::at(Code::Missing, node.span(), "a resource with `delete` needs `ours`").label("no `ours`");
         node.cx
             .report(diag.help("add ours \"…\": a condition over `present`; \"true\" deletes every undeclared entry"));
+    }
+    let needs_own_instance = |probe: &Probe| probe.of.is_none() && !matches!(probe.kind, ProbeKind::Exec { .. });
+    let mut before_start = [&resource.read.probe, &resource.create].into_iter().chain(&resource.update);
+    if resource.before_start && before_start.any(needs_own_instance) {
+        let diag = Diag::at(Code::Missing, node.span(), "with `before-start` the service itself can't answer yet");
+        let help = "remove `before-start`, or name a used service with of=\"…\" in `read`, `create` and `update`";
+        node.cx.report(diag.label("a probe has no `of`").help(help));
     }
     if undeclared_name(&resource.name).is_none() {
         node.cx.report(Diag::at(Code::BadName, node.span(), "the resource's name is too long").help("shorten it"));

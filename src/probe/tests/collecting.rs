@@ -2,7 +2,7 @@
 
 use super::support::{asking, expr, gate, get, http_in_turn, id, module, name, platform_of, service};
 use crate::desired::Instance;
-use crate::host::{AwaitedWork, Heartbeats, HookTime, Question, Services, SilenceRequest, WorkLeft};
+use crate::host::{AwaitedWork, Heartbeats, HookTime, Question, Services, SilenceRequest, WorkLeft, WriteError};
 use crate::inventory::{
     Doubt, HostObservation, InstanceObservation, NotObserved, Observation, ProcessObservation, Running,
     ServiceObservation, Truth, ValueReading, Verdict,
@@ -56,7 +56,7 @@ impl Services for Noted {
         Ok(json!("all"))
     }
 
-    async fn write_setting(&self, _: &ServiceName, setting: &Name, _: &Value) -> Result<(), String> {
+    async fn write_setting(&self, _: &ServiceName, setting: &Name, _: &Value) -> Result<(), WriteError> {
         self.note(format!("write {setting}")).await;
         Ok(())
     }
@@ -105,8 +105,8 @@ impl Services for Noted {
         Err(format!("{instance} has no setting {setting} of its own"))
     }
 
-    async fn write_own_setting(&self, instance: &InstanceId, setting: &Name, _: &Value) -> Result<(), String> {
-        Err(format!("{instance} has no setting {setting} of its own"))
+    async fn write_own_setting(&self, instance: &InstanceId, setting: &Name, _: &Value) -> Result<(), WriteError> {
+        Err(format!("{instance} has no setting {setting} of its own").into())
     }
 
     async fn work_left(&self, _: &AwaitedWork) -> WorkLeft {

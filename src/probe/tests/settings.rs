@@ -73,7 +73,19 @@ async fn a_setting_is_written_as_the_module_says() {
     let (port, _) = http_in_turn(&[("400 Bad Request", r#"{"error": "unknown"}"#)]).await;
     let refused = super::support::prober(with_setting(), &[port]);
     let error = refused.write_setting(&service(), &name("allocation"), &json!(null)).await.unwrap_err();
-    assert!(error.contains(r#"400 {"error":"unknown"}"#), "{error}");
+    assert!(!error.is_permanent && error.why.contains(r#"400 {"error":"unknown"}"#), "{error}");
+}
+
+#[tokio::test]
+async fn a_write_that_can_not_be_rendered_is_not_worth_another_try() {
+    let mut module = with_setting();
+    module.settings[0].write.kind = ProbeKind::Tcp { send: Some(template("SET {{ value.size }}")) };
+    let prober = prober(module, &[closed().await]);
+    let failure = async |value| prober.write_setting(&service(), &name("allocation"), &value).await.unwrap_err();
+    let misspelt = failure(json!({ "sise": 1 })).await;
+    assert!(misspelt.is_permanent && misspelt.why.contains("can't be made"), "{misspelt}");
+    let unreachable = failure(json!({ "size": 1 })).await;
+    assert!(!unreachable.is_permanent && unreachable.why.contains("nothing listens"), "{unreachable}");
 }
 
 #[tokio::test]

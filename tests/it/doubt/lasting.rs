@@ -182,6 +182,18 @@ fn a_setting_that_hangs_fails_by_the_clock_or_ends_at_an_interrupt() {
 }
 
 #[test]
+fn a_setting_whose_request_can_not_be_rendered_fails_at_once() {
+    paused(async {
+        let cluster = flowing().await;
+        cluster.set_faults(Faults { unrenderable: [name("limit")].into(), ..Faults::default() });
+        let platform = edited(&[("/* queue */", r#"limit "small";"#)]);
+        let run = applied_with(&cluster, &platform, &PlanOptions::default(), &How::default()).await;
+        let took = run.events.last().expect("an end").at;
+        assert!(run.exit_code() == 4 && took.as_secs() < 20, "{:?} after {took:?}", run.end());
+    });
+}
+
+#[test]
 fn an_interrupt_ends_the_reads_before_a_change_at_once() {
     paused(async {
         let (cluster, cancel, platform) = (flowing().await, Cancel::new(), changed("queue"));

@@ -1,7 +1,7 @@
 //! Instances that es_cluster does not manage, and sends the probes of their clients to.
 
 use super::exports::Exporter;
-use super::{Instance, Platform};
+use super::{Instance, LiveSettingsCache, Platform};
 use crate::model::{Digest, HostName, InstanceId, Name, Role, ServiceName, Version};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -34,6 +34,7 @@ impl ExternalInstance {
             memory: 0,
             requirements: Arc::from([]),
             free_disk: 0,
+            live_settings_cache: LiveSettingsCache::default(),
             context: exporter.context.clone(),
             software: Arc::from([]),
             files: Arc::from([]),

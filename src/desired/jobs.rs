@@ -2,14 +2,14 @@
 
 use super::context;
 use super::declaration::Declaration;
-use super::draft::InstanceDraft;
+use super::draft::{InstanceDraft, remembered};
 use super::missing_secrets::missing_secrets;
 use super::neighbours::{Neighbours, ServiceContexts};
 use super::refusals::refuse;
 use super::render::{EscapedFile, RenderedFile, Renderer, Sealed};
 use super::{DesiredFile, DesiredJob, FilePlace, JobDeletion};
 use crate::diag::{Code, Diag, Diagnostics, Span};
-use crate::expr::Watched;
+use crate::expr::{Memo, Watched};
 use crate::model::{
     Digest, FileContent, Hidden, InstanceId, Job, JobFile, JobLimit, Module, ModuleName, Name, OnChange, Secret,
     ServiceName, Template,
@@ -39,23 +39,31 @@ pub(super) fn all(
         names
     };
     let mut jobs = Vec::new();
+    // Most files are scripts that are the same on all hosts of a role.
+    let mut file_memos: BTreeMap<_, Memo<DesiredFile>> = BTreeMap::new();
     let mut service_contexts = ServiceContexts::new(declaration.cluster, neighbours);
     for draft in drafts.values().filter(|draft| draft.sound && !draft.module.jobs.is_empty()) {
         let Some(names) = service_contexts.of(draft, mistakes) else { continue };
         missing_secrets(draft, names, secrets, mistakes);
-        let mut refused = false;
+        let watched = Watched::new(draft.own_names().into_iter().chain([neighbours.peers(draft)]));
+        let context = watched.over(&names.context);
+        let secrets = context::secrets(draft.common.params.iter().chain(&names.accounts), secrets);
         for (name, spec) in &draft.module.jobs {
             let needs = spec.needs.iter().flat_map(|need| services(&need.value)).collect();
-            let watched = Watched::new(draft.own_names().into_iter().chain([neighbours.peers(draft)]));
-            let context = watched.over(&names.context);
-            let secrets = context::secrets(draft.common.params.iter().chain(&names.accounts), secrets);
             let subject = format!("{}, job {name}", draft.id);
             let mut renderer = Renderer::new(&context, Some(&secrets), subject, mistakes);
             // A module with a process is refused with its instances.
-            refused = refused || draft.module.process.is_none() && refuse(draft, &mut renderer) != Some(false);
-            if !refused {
-                jobs.extend(job(draft, name, spec, needs, &mut renderer));
+            if draft.module.process.is_none() && refuse(draft, &mut renderer) != Some(false) {
+                break;
             }
+            let render_files = |renderer: &mut Renderer<'_>| {
+                let render = |(path, spec): (&String, &JobFile)| {
+                    let memo = file_memos.entry((draft.common.number, name, path.clone())).or_default();
+                    remembered(memo, &watched, |_| file(draft.module, draft.role.span, path, spec, renderer))
+                };
+                spec.files.iter().map(render).collect()
+            };
+            jobs.extend(job(draft, name, spec, needs, render_files, &mut renderer));
         }
     }
     jobs
@@ -66,6 +74,7 @@ fn job(
     name: &Name,
     spec: &Job,
     needs: Vec<ServiceName>,
+    render_files: impl FnOnce(&mut Renderer<'_>) -> Option<Vec<DesiredFile>>,
     renderer: &mut Renderer<'_>,
 ) -> Option<DesiredJob> {
     if !renderer.holds(spec.when.as_ref())? {
@@ -93,9 +102,7 @@ fn job(
     for name in ["HOME", "TMPDIR"] {
         env.entry(name.to_owned()).or_insert_with(|| folder.clone());
     }
-    let files = spec.files.iter().filter(|_| repeats.is_none());
-    let files = files.map(|(name, spec)| file(draft.module, draft.role.span, name, spec, renderer));
-    let files: Vec<DesiredFile> = files.collect::<Option<_>>()?;
+    let files = if repeats.is_some() { Vec::new() } else { render_files(renderer)? };
     Some(DesiredJob {
         name: name.clone(),
         role: draft.id.role.clone(),

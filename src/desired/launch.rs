@@ -31,9 +31,14 @@ pub fn definition(script: &str) -> String {
         }
     }
     // Linux capabilities are in the fixed part.
-    lines.extend(script.split_whitespace().find(|word| word.starts_with("--inh-caps=")));
+    if script.contains(CAPABILITIES_OPTION) {
+        lines.extend(script.split_whitespace().find(|word| word.starts_with(CAPABILITIES_OPTION)));
+    }
     lines.join("\n")
 }
+
+/// The option of `setpriv` that keeps capabilities.
+const CAPABILITIES_OPTION: &str = "--inh-caps=";
 
 /// The fixed part of the script.
 const BODY: &str = include_str!("launch.sh");
@@ -117,7 +122,9 @@ fn body(capabilities: &[String]) -> Cow<'static, str> {
     }
     let kept: Vec<String> = capabilities.iter().map(|name| format!("+{name}")).collect();
     let kept = kept.join(",");
-    Cow::Owned(BODY.replace(AS_USER, &format!("--init-groups --inh-caps={kept} --ambient-caps={kept} \"$@\"")))
+    Cow::Owned(
+        BODY.replace(AS_USER, &format!("--init-groups {CAPABILITIES_OPTION}{kept} --ambient-caps={kept} \"$@\"")),
+    )
 }
 
 /// The whole environment of the service, each variable as one word.

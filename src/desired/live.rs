@@ -7,7 +7,12 @@ use crate::expr::{Context, ExprError};
 use crate::model::{FileContent, LiveSetting, Module, Name, ParamType, Template, Value};
 use crate::settings;
 use serde_json::{Value as Json, json};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex, PoisonError};
+
+/// The results of [`Instance::live_settings`] by path. Each takes two renderings, and a plan needs it several times.
+#[derive(Debug, Clone, Default)]
+pub struct LiveSettingsCache(Arc<Mutex<BTreeMap<String, BTreeSet<String>>>>);
 
 impl Instance {
     /// What a setting of the service should be. `None` if the service can't change it while it runs.
@@ -32,6 +37,11 @@ impl Instance {
     /// The names of these settings in a file: those that differ when the file is rendered with other values than the
     /// defaults.
     pub fn live_settings(&self, path: &str) -> BTreeSet<String> {
+        let mut by_path = self.live_settings_cache.0.lock().unwrap_or_else(PoisonError::into_inner);
+        by_path.entry(path.to_owned()).or_insert_with(|| self.find_live_settings(path)).clone()
+    }
+
+    fn find_live_settings(&self, path: &str) -> BTreeSet<String> {
         let module = &self.module;
         let format = self.files.iter().find(|file| file.path() == path).and_then(|file| file.settings);
         let spec = module.files.iter().find(|spec| spec.path.0.value == path);

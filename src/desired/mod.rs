@@ -75,6 +75,7 @@ pub use host_requirements::HostRequirement;
 pub use incomplete::{IncompleteSoftware, with_parts_of_plugins};
 pub use job::{DesiredJob, JobDeletion};
 pub use launch::{LAUNCHER, definition};
+pub use live::LiveSettingsCache;
 pub use logs::InstanceLogs;
 pub use needrestart::NEEDRESTART_FOLDER;
 pub use network::{ClientGroup, FirewallPort, InboundPort, Network, NetworkPath, OtherClients, PathEnd};
@@ -336,6 +337,8 @@ pub struct Instance {
     pub software: Arc<[String]>,
     /// Rendered files, sorted by place. Instances with the same files share them.
     pub files: Arc<[DesiredFile]>,
+    /// Clones share it. Other parameters make another instance, with a new one.
+    pub live_settings_cache: LiveSettingsCache,
     /// The process.
     pub process: Arc<DesiredProcess>,
     /// Name of its systemd unit.

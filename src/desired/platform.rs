@@ -15,8 +15,9 @@ use super::render::Renderer;
 use super::scheduled::{ScheduledJobs, with_software};
 use super::used_services::UsedNames;
 use super::{
-    Acceptance, DesiredFile, DesiredProcess, DesiredService, Inputs, Instance, Platform, adoption, files, generations,
-    host_logs, host_requirements, hosts, jobs, limits, metrics_files, overruled_keys, resources, systemd, tls_names,
+    Acceptance, DesiredFile, DesiredProcess, DesiredService, Inputs, Instance, LiveSettingsCache, Platform, adoption,
+    files, generations, host_logs, host_requirements, hosts, jobs, limits, metrics_files, overruled_keys, resources,
+    systemd, tls_names,
 };
 use crate::diag::{Code, Diag, Diagnostics};
 use crate::expr::{Context, Memo, SharedValue, Watched};
@@ -212,6 +213,7 @@ impl RenderLayer {
             memory: rendered.memory,
             requirements: rendered.needs.requirements,
             free_disk: rendered.needs.free_disk,
+            live_settings_cache: LiveSettingsCache::default(),
             tls: tls_names::complete(cluster, draft, &context, mistakes),
             context,
             software: rendered.software,

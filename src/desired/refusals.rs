@@ -7,6 +7,7 @@ use crate::diag::{Code, Diag, Span};
 use crate::expr::{Context, ExprError, Memo, SharedValue, Watched};
 use crate::model::{InstanceId, Name, ObjectionRule, PROCESS_USER, ServiceName, Template, Value};
 use serde_json::{Map, Value as Json, json};
+use std::cell::LazyCell;
 use std::collections::BTreeMap;
 
 /// What a named `refuse` or a `warn` of a module says about the declaration.
@@ -172,10 +173,11 @@ impl Objector {
             return;
         }
         let watched = Watched::new(draft.own_names().into_iter().chain([peers]));
+        let contexts = LazyCell::new(|| RuleContexts::new(&watched.over(&self.context), user));
         for (index, rule) in draft.module.refusals.named.iter().enumerate() {
             let memo = self.memos.entry((user.map(str::to_owned), index)).or_default();
-            let objection = remembered(memo, &watched, |watched| {
-                let evaluated = evaluate(rule, &watched.over(&self.context), user);
+            let objection = remembered(memo, &watched, |_| {
+                let evaluated = evaluate(rule, &contexts);
                 let has_failed = evaluated.is_err();
                 let found = evaluated.unwrap_or_else(|error| {
                     let message = format!("the rule {} can't be evaluated: {error}", rule.name);
@@ -210,10 +212,22 @@ struct RuleFinding {
     login: Logins,
 }
 
-/// Only root can change to the declared user. Any other login runs the process as itself.
-fn evaluate(rule: &ObjectionRule, context: &Context, user: Option<&str>) -> Result<Option<RuleFinding>, ExprError> {
-    let with_user = |user: Option<&str>| Context::new(&json!({ PROCESS_USER: user })).and(context);
-    let (as_root, as_other) = (with_user(Some(user.unwrap_or("root"))), with_user(None));
+/// The names in a rule for both kinds of login.
+struct RuleContexts {
+    as_root: Context,
+    as_other: Context,
+}
+
+impl RuleContexts {
+    /// Only root can change to the declared user. Any other login runs the process as itself.
+    fn new(context: &Context, user: Option<&str>) -> Self {
+        let with_user = |user: Option<&str>| Context::new(&json!({ PROCESS_USER: user })).and(context);
+        Self { as_root: with_user(Some(user.unwrap_or("root"))), as_other: with_user(None) }
+    }
+}
+
+fn evaluate(rule: &ObjectionRule, contexts: &RuleContexts) -> Result<Option<RuleFinding>, ExprError> {
+    let RuleContexts { as_root, as_other } = contexts;
     let holds_as_root = as_root.eval_bool(&rule.when.0)?;
     let holds_as_other = if rule.needs_login { as_other.eval_bool(&rule.when.0)? } else { holds_as_root };
     let (login, context) = match (holds_as_root, holds_as_other) {

@@ -16,7 +16,8 @@ const NAME: &str = "<string>";
 pub(super) struct ByText<T>(Mutex<Entries<T>>);
 
 struct Entries<T> {
-    by_text: BTreeMap<String, Arc<T>>,
+    /// By length first: with their `let`s written out, many texts have a long beginning in common.
+    by_text: BTreeMap<usize, BTreeMap<String, Arc<T>>>,
     bytes: usize,
 }
 
@@ -28,7 +29,7 @@ impl<T> ByText<T> {
     /// The result of `compile` for this text, from an earlier call if there was one. Errors are not kept.
     pub(super) fn get(&self, text: &str, compile: impl FnOnce() -> Result<T, ExprError>) -> Result<Arc<T>, ExprError> {
         let entries = || self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(compiled) = entries().by_text.get(text) {
+        if let Some(compiled) = entries().by_text.get(&text.len()).and_then(|same_length| same_length.get(text)) {
             return Ok(Arc::clone(compiled));
         }
         let compiled = Arc::new(compile()?);
@@ -37,7 +38,7 @@ impl<T> ByText<T> {
             *entries = Entries { by_text: BTreeMap::new(), bytes: 0 };
         }
         entries.bytes += text.len();
-        entries.by_text.insert(text.to_owned(), Arc::clone(&compiled));
+        entries.by_text.entry(text.len()).or_default().insert(text.to_owned(), Arc::clone(&compiled));
         Ok(compiled)
     }
 }

@@ -6,7 +6,7 @@
 use super::ExprError;
 use super::compiled::CompiledTemplate;
 use super::complete::COMPLETE;
-use super::few_names::few_names;
+use super::layers::{few_names, stacked};
 use super::secret_filters::{IN_ROW, SECRET_MARKS};
 use super::table::Table;
 use minijinja::value::{Object, ValueKind};
@@ -106,7 +106,7 @@ fn evaluate(
     let inherited = [SECRET_MARKS, COMPLETE].map(|name| (name, state.lookup(name).unwrap_or_default()));
     let of_loop = [("_rows", rows.clone()), ("_keep", keep), (DEPTH, Value::from(depth + 1)), (IN_ROW, true.into())];
     let own = few_names(of_loop.into_iter().chain(inherited));
-    let context = minijinja::value::merge_maps([names.clone(), own]);
+    let context = stacked(names.clone(), own);
     // A place in this loop is no place in the module's text, so the error is made anew.
     let without_place = |error: Error| Error::new(error.kind(), error.detail().unwrap_or("it fails").to_owned());
     let used = compiled.with_fuel(state.env().fuel(), |template| {

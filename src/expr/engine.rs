@@ -2,7 +2,7 @@
 
 use super::bounded::{BoundedText, MAX_OUTPUT, to_json};
 use super::compiled::{ByText, CompiledTemplate};
-use super::few_names::few_names;
+use super::layers::{few_names, stacked};
 use super::{
     ExprError, ExprErrorKind, complete, each_row, functions, rows, scan, secret_filters, table_filters, text_filters,
 };
@@ -135,7 +135,7 @@ impl Context {
     }
 
     pub(super) fn under(&self, names: Value) -> Self {
-        Self { names: minijinja::value::merge_maps([self.names.clone(), names]), answer_size: self.answer_size }
+        Self { names: stacked(self.names.clone(), names), answer_size: self.answer_size }
     }
 
     /// The value of a name; `None` if there is no such name.

@@ -2,8 +2,8 @@
 //! place.
 
 use super::functions::{ASKS_FOR_PIECES, MARK};
+use super::layers::few_names;
 use super::{Context, ExprError};
-use serde_json::json;
 
 /// A part of a rendered template.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -20,7 +20,7 @@ impl Context {
     /// # Errors
     /// As [`Context::render`], and when a value has a NUL character.
     pub fn render_pieces(&self, text: &str) -> Result<Vec<RenderedPiece>, ExprError> {
-        let marked = self.with(&json!({ ASKS_FOR_PIECES: true })).render(text)?;
+        let marked = self.under(few_names([(ASKS_FOR_PIECES, true.into())])).render(text)?;
         let mut pieces = Vec::new();
         for (number, part) in marked.split(MARK).enumerate().filter(|(_, part)| !part.is_empty()) {
             pieces.push(if number % 2 == 0 {

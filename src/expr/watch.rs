@@ -6,7 +6,7 @@
 //! ten thousand hosts is rendered once, and a file that reads the rack is rendered once for each rack.
 
 use super::engine::{Context, SharedValue};
-use super::few_names::few_names;
+use super::layers::few_names;
 use minijinja::Value;
 use minijinja::value::{DynObject, Enumerator, Object, ObjectRepr, ValueKind};
 use std::collections::BTreeMap;

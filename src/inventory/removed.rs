@@ -4,7 +4,7 @@
 
 use super::claims::{ClaimCheck, RemovedClaim, claim_name};
 use super::{InstanceObservation, Inventory, Observation, ProcessObservation};
-use crate::desired::{About, DesiredHost, DesiredProcess, DesiredService, Instance, Platform};
+use crate::desired::{About, DesiredHost, DesiredProcess, DesiredService, Instance, LiveSettingsCache, Platform};
 use crate::expr::{Context, SharedValue};
 use crate::model::{
     Digest, InstanceId, Module, ModuleName, Name, RoleId, RunAs, SecretRef, ServiceName, Value, Version, ZoneName,
@@ -130,6 +130,7 @@ impl Platform {
             memory: 0,
             requirements: Arc::from([]),
             free_disk: 0,
+            live_settings_cache: LiveSettingsCache::default(),
             context: self.names(host, id, &about, &service, &version),
             software: observed.software.clone().into(),
             files: Arc::from([]),

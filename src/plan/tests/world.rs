@@ -8,7 +8,9 @@ pub(crate) use module::module;
 pub(crate) use seen::{at, kill, not_ready, of, process};
 
 use super::machine::desired_host;
-use crate::desired::{DesiredFile, DesiredProcess, DesiredService, FilePlace, Inputs, Instance, Platform, Software};
+use crate::desired::{
+    DesiredFile, DesiredProcess, DesiredService, FilePlace, Inputs, Instance, LiveSettingsCache, Platform, Software,
+};
 use crate::diag::Spanned;
 use crate::inventory::{
     FileObservation, HostObservation, InstanceObservation, Inventory, Observation, ProcessObservation, Running,
@@ -234,6 +236,7 @@ fn instance(spec: &RoleSpec, at: &HostName, software: &Software, number: usize) 
         memory: spec.memory,
         requirements: Arc::new([]),
         free_disk: 0,
+        live_settings_cache: LiveSettingsCache::default(),
         context: crate::expr::Context::new(&serde_json::Value::Null),
         software: [software.folder.clone()].into(),
         content_generation: digest(&|file| matches!(file.place, FilePlace::Generation(_))),

@@ -1,6 +1,8 @@
 //! Throwaway servers and a cluster of one service whose instances are those servers.
 
-use crate::desired::{DesiredHost, DesiredProcess, DesiredService, Inputs, Instance, Platform, Supervisor};
+use crate::desired::{
+    DesiredHost, DesiredProcess, DesiredService, Inputs, Instance, LiveSettingsCache, Platform, Supervisor,
+};
 use crate::diag::{Span, Spanned};
 use crate::model::{
     Digest, Expr, Gate, HostName, HttpMethod, InstanceId, MemberChanges, Module, ModuleName, Name, Param, ParamType,
@@ -253,6 +255,7 @@ fn instance(id: &InstanceId, module: &Arc<Module>, port: u16, expected: usize) -
         memory: 0,
         requirements: Arc::new([]),
         free_disk: 0,
+        live_settings_cache: LiveSettingsCache::default(),
         context: crate::expr::Context::new(&serde_json::json!({
             "instance": {"name": id.to_string()}, "version": "1.2.3",
             "service": {"name": "store", "expected": expected},

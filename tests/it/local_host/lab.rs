@@ -3,7 +3,7 @@
 use super::shells::In;
 use crate::platform::bare::bare_module;
 use es_cluster::desired::{
-    DesiredFile, DesiredHost, DesiredProcess, FilePlace, Instance, Software, Supervisor, Supervisord,
+    DesiredFile, DesiredHost, DesiredProcess, FilePlace, Instance, LiveSettingsCache, Software, Supervisor, Supervisord,
 };
 use es_cluster::host::{FailureKind, Host, HostError, ObservationRequest, Op};
 use es_cluster::inventory::{FoundProcess, HostObservation};
@@ -234,6 +234,7 @@ impl Lab {
             memory: 0,
             requirements: Arc::new([]),
             free_disk: 0,
+            live_settings_cache: LiveSettingsCache::default(),
             context: es_cluster::expr::Context::new(&serde_json::json!({})),
             software: self.host.software.keys().cloned().collect(),
             content_generation: Digest::of(parts.join("\n").as_bytes()),

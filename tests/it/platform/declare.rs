@@ -4,7 +4,7 @@ use super::bare::bare_module;
 use super::spec::{SERVICES, ServiceSpec, Spec};
 use es_cluster::desired::{
     Boot, Description, DescriptionOrigin, DesiredFile, DesiredHost, DesiredProcess, DesiredService, Disks, FilePlace,
-    Inputs, Instance, Platform, Software, Supervisor, Supervisord,
+    Inputs, Instance, LiveSettingsCache, Platform, Software, Supervisor, Supervisord,
 };
 use es_cluster::diag::{Span, Spanned};
 use es_cluster::model::Bundle;
@@ -303,6 +303,7 @@ fn instance(
         memory: 0,
         requirements: Arc::new([]),
         free_disk: 0,
+        live_settings_cache: LiveSettingsCache::default(),
         context: es_cluster::expr::Context::new(&serde_json::Value::Null),
         software: folders.into(),
         content_generation: digest(&|file| matches!(file.place, FilePlace::Generation(_))),

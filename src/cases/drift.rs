@@ -23,7 +23,6 @@ impl CaseDrift<'_> {
     /// Compares the plan, followed by the requests of its steps that write settings.
     pub(super) async fn check(&self, hosts: Inventory, expected: &ExpectedText, coverage: &mut Coverage<'_>) -> Unmet {
         let inventory = self.with_settings(hosts).await;
-        self.sent_requests().map_err(|why| format!("the service can't be read: {why}"))?;
         let input = PlanInput { platform: self.platform, inventory: &inventory, options: &PlanOptions::default() };
         let (plan, report) = plan::plan(&input);
         let text = render::text(&plan, &report, &TextOptions { diff: DiffStyle::None, ..TextOptions::default() });
@@ -51,10 +50,12 @@ impl CaseDrift<'_> {
                 seen.supervisor = SupervisorObservation::default();
             }
         }
+        self.answers.take_record();
         inventory
     }
 
-    /// The requests of the steps that write settings, and why a resource was not written.
+    /// The requests of the steps that write settings, and why a resource was not written. A request that can't be
+    /// rendered fails the case, whatever the case expects.
     async fn requests(&self, plan: &Plan) -> Result<Vec<String>, String> {
         let mut lines = Vec::new();
         for step in &plan.steps {
@@ -63,18 +64,16 @@ impl CaseDrift<'_> {
                 Some(instance) => self.prober.write_own_setting(instance, setting, value).await,
                 None => self.prober.write_setting(service, setting, value).await,
             };
-            lines.extend(self.sent_requests().map_err(|why| format!("{setting} can't be written: {why}"))?);
+            let record = self.answers.take_record();
+            if let Some(why) = record.unrendered.first().filter(|_| written.is_err()) {
+                return Err(format!("{setting} of {service} can't be written: {why}"));
+            }
+            lines.extend(record.requests);
             // For other settings only the request counts; `writes` tests what is made of its answer.
             let failure = written.err().filter(|error| is_failed_resource(self.module, setting, &error.why));
             lines.extend(failure.map(|why| format!("{setting} is not written: {why}")));
         }
         Ok(lines)
-    }
-
-    /// The requests since the last call. One that the module can't render fails the case, whatever the case expects.
-    fn sent_requests(&self) -> Result<Vec<String>, String> {
-        let record = self.answers.take_record();
-        record.unrendered.into_iter().next().map_or(Ok(record.requests), Err)
     }
 
     /// Notes the rules of `protect` that have judged a value.

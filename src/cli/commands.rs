@@ -90,7 +90,7 @@ pub(crate) fn explain(common: &CommonFlags, name: &str, terminal: &Terminal) -> 
     let module = module.ok_or_else(|| CliError::from_diagnostics(mistakes, &sources))?;
     let text = match rule {
         None => render::explain(&module, &sources, common.verbose > 0),
-        Some(rule) => render::explain_rule(&module, &sources, rule).ok_or_else(|| {
+        Some(rule) => render::explain_rule(&module, &sources, rule, common.verbose > 0).ok_or_else(|| {
             CliError::with_help(
                 format!("{name} has no gate or rule `{rule}`"),
                 format!("`esplan explain {name}` ends with their list"),

@@ -337,7 +337,7 @@ pub struct Instance {
     pub software: Arc<[String]>,
     /// Rendered files, sorted by place. Instances with the same files share them.
     pub files: Arc<[DesiredFile]>,
-    /// Clones share it. Other parameters make another instance, with a new one.
+    /// Clones share it, so reset it in a clone that gets other parameters or templates.
     pub live_settings_cache: LiveSettingsCache,
     /// The process.
     pub process: Arc<DesiredProcess>,

@@ -30,7 +30,7 @@ impl Object for FewNames {
     }
 }
 
-/// Two maps of names as one, in which `upper` wins. Unlike [`merge_maps`], it makes no value of a name to look it up.
+/// Two maps of names as one, in which `upper` wins. Unlike [`merge_maps`], it does not convert each name to a [`Value`].
 pub(super) fn stacked(lower: Value, upper: Value) -> Value {
     Value::from_object(StackedNames { lower, upper })
 }

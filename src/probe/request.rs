@@ -211,7 +211,8 @@ fn render_with_secrets(body: &Template, context: &Context) -> Result<String, Pro
         return rendered;
     }
     render(body, context)?;
-    let why = "its body fails with the values of its secrets; apply `reveal` or `bcrypt` to the secret itself, before any other filter";
+    let why =
+        "its body fails with the values of its secrets; check that `reveal` or `bcrypt` comes before any other filter";
     Err(ProbeError::Request(why.to_owned()))
 }
 
@@ -219,7 +220,8 @@ fn render_with_secrets(body: &Template, context: &Context) -> Result<String, Pro
 fn refuse_placeholder(text: &str, context: &Context) -> Result<(), ProbeError> {
     let Some(placeholder) = context.placeholder_in(text) else { return Ok(()) };
     Err(ProbeError::Request(format!(
-        "it would send the text `{placeholder}`; only the `body` of a resource's `http` probe can send a secret, with `reveal` or `bcrypt`"
+        "it would send the text `{placeholder}`; a secret needs `reveal` or `bcrypt`, in the `body` of a `resource` \
+         or of a setting with differences=#true"
     )))
 }
 
@@ -278,7 +280,7 @@ mod tests {
     use crate::model::Template;
     use serde_json::json;
 
-    /// No module's case can show this, because its secrets have no values.
+    /// No module's case can show the value, because its secrets have none.
     #[test]
     fn a_body_has_the_value_of_a_secret_or_is_refused() {
         let one = |value: &str| json!({ "<secret app>": value });

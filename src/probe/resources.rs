@@ -83,7 +83,7 @@ async fn send(
         let entry = only.map_or_else(String::new, |one| format!("{}: ", printable(&one.name, LONGEST)));
         if let Err(error) = scope.write(request).await {
             // The next try reads the entry again, and may be able to render that.
-            let is_permanent = error.is_permanent && !request.kind.uses("present");
+            let is_permanent = error.is_permanent && !request.kind.may_use("present");
             return Err(WriteError { why: format!("{entry}{error}"), is_permanent });
         }
     }

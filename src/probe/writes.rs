@@ -22,14 +22,16 @@ impl ProbeScope<'_> {
         })
     }
 
-    /// Why the request can be rendered for no member.
+    /// The first error, if rendering fails for every member.
     fn rendering_error(&self, probe: &Probe) -> Option<ProbeError> {
         let readers = AnswerReaders::of(probe, Some(""));
         let mut first_error = None;
         for &instance in self.members.iter().filter(|member| member.listens_for(probe)) {
             let host = hosts_to_reach(self.platform, instance, self.client.as_ref()).into_iter().next()?;
             let target = ProbedInstance { instance, host: &host };
-            let error = ProbeRequest::render(probe, target, &self.context(instance, readers), readers).err()?;
+            let Err(error) = ProbeRequest::render(probe, target, &self.context(instance, readers), readers) else {
+                return None;
+            };
             first_error.get_or_insert(error);
         }
         first_error

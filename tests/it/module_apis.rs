@@ -295,14 +295,9 @@ fn the_plan_of_a_case_fails_if_a_request_can_not_be_rendered() {
         answer "/queues" "{}"
         drift { lacks "DELETE"; }
     }"#;
-    for (from, to, says) in [
-        ("'size': row.size", "'size': row.sise", "queues can't be written"),
-        ("\"/queues\"", "\"/queues/{{ host.nope }}\"", "the service can't be read"),
-    ] {
-        let module = module_of_guide("mailer").replace(from, to);
-        let did = esplan(with_module("mailer", &module, case).path(), &["modules", "test", "mailer"]);
-        assert!(did.code == 1 && did.stdout.contains(says), "{did:?}");
-    }
+    let module = module_of_guide("mailer").replace("'size': row.size", "'size': row.sise");
+    let did = esplan(with_module("mailer", &module, case).path(), &["modules", "test", "mailer"]);
+    assert!(did.code == 1 && did.stdout.contains("queues of mailer can't be written"), "{did:?}");
 }
 
 #[test]

@@ -319,10 +319,13 @@ fn start_java_quickly(modules: &Path) {
         fs::write(path, text.replace(USUAL, &quick)).expect("a fragment");
     }
     // These scripts start Kafka's tools, which don't get `jvm-options`.
-    let files = fs::read_dir(modules.join("kafka")).expect("a folder").map(|file| file.expect("a file").path());
-    for script in files.filter(|path| path.extension().is_some_and(|extension| extension == "sh")) {
-        let text = fs::read_to_string(&script).expect("a script");
-        fs::write(script, text.replace("\"$java\" -Xmx", &format!("\"$java\" {QUICK_JAVA} -Xmx"))).expect("a script");
+    for script in
+        ["finalize.sh", "format.sh", "leave-controllers.sh", "reassign.sh", "spread.sh", "voters.sh", "zookeeper.sh"]
+    {
+        let path = modules.join("kafka").join(script);
+        let text = fs::read_to_string(&path).expect("a script");
+        assert!(text.contains(" -Xmx"), "{text}");
+        fs::write(path, text.replace(" -Xmx", &format!(" {QUICK_JAVA} -Xmx"))).expect("a script");
     }
 }
 

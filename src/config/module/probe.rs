@@ -349,9 +349,11 @@ impl ProbeKind {
         }
     }
 
-    /// Whether the path, body, line or command of its request uses a variable.
-    pub fn uses(&self, name: &str) -> bool {
-        self.texts().iter().any(|text| crate::expr::template_names(&text.0).is_ok_and(|used| used.contains(name)))
+    /// Whether its request may use a variable.
+    pub fn may_use(&self, name: &str) -> bool {
+        let has_further_texts = matches!(self, Self::Kafka(_) | Self::Http { also: Some(_), .. });
+        let uses = |text: &Template| crate::expr::template_names(&text.0).is_ok_and(|used| used.contains(name));
+        has_further_texts || self.texts().into_iter().any(uses)
     }
 
     /// Whether the server of this protocol reads its key only as PKCS #8. Its pinned modules can't say so.

@@ -135,9 +135,10 @@ fn check_resource(resource: &Resource, node: &Node<'_>, scope: &Scope) {
         node.cx
             .report(diag.help("add ours \"…\": a condition over `present`; \"true\" deletes every undeclared entry"));
     }
+    // A program needs only the host.
     let needs_own_instance = |probe: &Probe| probe.of.is_none() && !matches!(probe.kind, ProbeKind::Exec { .. });
-    let mut before_start = [&resource.read.probe, &resource.create].into_iter().chain(&resource.update);
-    if resource.before_start && before_start.any(needs_own_instance) {
+    let mut probes = [&resource.read.probe, &resource.create].into_iter().chain(&resource.update);
+    if resource.before_start && probes.any(needs_own_instance) {
         let diag = Diag::at(Code::Missing, node.span(), "with `before-start` the service itself can't answer yet");
         let help = "remove `before-start`, or name a used service with of=\"…\" in `read`, `create` and `update`";
         node.cx.report(diag.label("a probe has no `of`").help(help));

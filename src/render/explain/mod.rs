@@ -44,10 +44,10 @@ pub fn explain(module: &Module, sources: &Sources, verbose: bool) -> String {
 }
 
 /// The file and line of the gate or rule with this name, and what its probes ask; `None` if the module has none.
-pub fn explain_rule(module: &Module, sources: &Sources, name: &str) -> Option<String> {
+pub fn explain_rule(module: &Module, sources: &Sources, name: &str, verbose: bool) -> Option<String> {
     let mut places = places::rows(module, sources);
     places.retain(|row| row.first().is_some_and(|first| first == name));
-    let mut page = ExplainPage::default();
+    let mut page = ExplainPage { text: String::new(), verbose };
     page.rows(&places);
     for (_, gate) in places::gates(module).filter(|(gate, _)| *gate == name) {
         lines(&mut page, gate);
@@ -58,7 +58,7 @@ pub fn explain_rule(module: &Module, sources: &Sources, name: &str) -> Option<St
     (!places.is_empty()).then_some(page.text)
 }
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 struct ExplainPage {
     text: String,
     verbose: bool,

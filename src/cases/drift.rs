@@ -50,6 +50,7 @@ impl CaseDrift<'_> {
                 seen.supervisor = SupervisorObservation::default();
             }
         }
+        // The case compares only the requests of the steps.
         self.answers.take_record();
         inventory
     }
@@ -66,7 +67,7 @@ impl CaseDrift<'_> {
             };
             let record = self.answers.take_record();
             if let Some(why) = record.unrendered.first().filter(|_| written.is_err()) {
-                return Err(format!("{setting} of {service} can't be written: {why}"));
+                return Err(format!("{setting} of {service}: {why}"));
             }
             lines.extend(record.requests);
             // For other settings only the request counts; `writes` tests what is made of its answer.

@@ -19,6 +19,7 @@ mod files;
 mod flow;
 mod free;
 mod generations;
+mod hook_secrets;
 mod host_logs;
 mod host_requirements;
 mod hosts;
@@ -46,6 +47,7 @@ mod phase_rendering;
 mod platform;
 mod port_address;
 mod probed;
+mod process;
 mod process_definition;
 mod refusals;
 mod render;
@@ -83,6 +85,7 @@ pub use open_ports::OpenPort;
 pub use overrides::{FileValues, value_text};
 pub use phase_rendering::{PhaseRenderer, RanWith, UpgradePhase, marks_phase, phase_of_file};
 pub use port_address::PortAddress;
+pub use process::DesiredProcess;
 pub use refusals::{Logins, ModuleObjection, ObjectionTime, Objections};
 pub use resources::entries_by_name;
 pub use software::Software;
@@ -101,7 +104,6 @@ use crate::model::{
 use indexmap::IndexMap;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::time::Duration;
 
 /// The whole platform: declared instances, and undeclared ones that still run. Everything is sorted by name, so the
 /// order in the operator's file does not matter.
@@ -362,39 +364,4 @@ pub struct Instance {
     /// Hash of everything that the process reads only at its start. Once hosts are observed, it is the recorded hash where
     /// the process reads the same: `src/inventory/same_settings.rs`.
     pub restart_generation: Digest,
-}
-
-/// The process of an instance, rendered.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct DesiredProcess {
-    /// The words of the command; the first is an absolute path.
-    pub command: Vec<String>,
-    /// A command that must succeed before each start; empty if there is none.
-    pub prepare: Vec<String>,
-    /// Additional words for the first start of a new service: while `run/<role>.first` exists.
-    pub first_start: Vec<String>,
-    /// A command that tests a configuration, with its environment; empty if there is none. The path of the current
-    /// generation in it is replaced by that of the tested one.
-    pub check: Vec<String>,
-    /// Environment.
-    pub env: BTreeMap<String, String>,
-    /// Name of the supervisor's program entry.
-    pub program: String,
-    /// Signal for a clean stop, e.g. `TERM`.
-    pub stop_signal: String,
-    /// Time limit for a clean stop.
-    pub stop_within: Duration,
-    /// Signal for a reload.
-    pub reload_signal: Option<String>,
-    /// A command for a reload instead of a signal, with its environment; empty if there is none.
-    pub reload_command: Vec<String>,
-    /// Absolute paths of log files. Their last lines explain a failure.
-    pub logs: Vec<String>,
-}
-
-impl DesiredProcess {
-    /// Whether it can reload its files without a restart.
-    pub const fn reloads(&self) -> bool {
-        self.reload_signal.is_some() || !self.reload_command.is_empty()
-    }
 }

@@ -16,8 +16,8 @@ use super::scheduled::{ScheduledJobs, with_software};
 use super::used_services::UsedNames;
 use super::{
     Acceptance, DesiredFile, DesiredProcess, DesiredService, Inputs, Instance, LiveSettingsCache, Platform, adoption,
-    files, generations, host_logs, host_requirements, hosts, jobs, limits, metrics_files, overruled_keys, resources,
-    systemd, tls_names,
+    files, generations, hook_secrets, host_logs, host_requirements, hosts, jobs, limits, metrics_files, overruled_keys,
+    resources, systemd, tls_names,
 };
 use crate::diag::{Code, Diag, Diagnostics};
 use crate::expr::{Context, Memo, SharedValue, Watched};
@@ -96,6 +96,7 @@ fn instances(
             let user = instance.run_as.as_ref().map(|run_as| run_as.user.as_str()).or(cluster.user.as_deref());
             layer.objector.judge(draft, neighbours.peers(draft), user, &mut objections);
             overruled_keys::judge(draft, &instance.files, &mut objections);
+            hook_secrets::judge(&instance, draft.role.span, secrets, &mut objections);
             instances.insert(draft.id.clone(), instance);
         }
     }

@@ -41,7 +41,7 @@ pub use functions::{loopback, url_host};
 pub use included::with_included;
 pub use named::{NamedExpression, on_one_line, with_named, with_renamed};
 pub use pieces::RenderedPiece;
-pub use secret_filters::{SECRET_MARKS, SECRET_VALUES};
+pub use secret_filters::{SECRET_MARKS, SECRET_VALUES, contains_in_any_form};
 pub use variables::{attribute_paths, own_variables};
 pub use watch::{Memo, ReadMark, Watched};
 

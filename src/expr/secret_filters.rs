@@ -26,9 +26,18 @@ const BCRYPT_COST: u32 = 10;
 
 /// Registers the filters.
 pub(super) fn add_to(engine: &mut Environment<'_>) {
-    engine.add_filter("mark", |state: &State, secret: &str| entry(state, SECRET_MARKS, secret));
-    engine.add_filter("reveal", reveal);
-    engine.add_filter("bcrypt", bcrypt);
+    engine.add_filter("mark", |state: &State, secret: &Value| entry(state, SECRET_MARKS, input_of("mark", secret)?));
+    engine.add_filter("reveal", |state: &State, secret: &Value| reveal(state, input_of("reveal", secret)?));
+    engine.add_filter("bcrypt", |state: &State, password: &Value, salted_with: &str| {
+        bcrypt(state, input_of("bcrypt", password)?, salted_with)
+    });
+}
+
+/// The text that a filter is applied to. The engine's own error would not name the filter.
+fn input_of<'a>(filter: &str, value: &'a Value) -> Result<&'a str, Error> {
+    value.as_str().ok_or_else(|| {
+        failed(&format!("`{filter}` needs a text, and gets: {}; check the name before it", value.kind()))
+    })
 }
 
 /// Fails inside `where` and `each`, whose results are kept for later use, and in a text that messages show. A service would
@@ -96,7 +105,7 @@ fn with_values(state: &State, text: &str) -> Result<String, Error> {
 }
 
 /// Whether a text has a placeholder in upper or lower case: as it is, or encoded for a URL or for XML.
-pub(super) fn contains_in_any_form(text: &str, placeholder: &str) -> bool {
+pub fn contains_in_any_form(text: &str, placeholder: &str) -> bool {
     let text = text.to_ascii_lowercase();
     let in_xml = placeholder.replace('<', "&lt;").replace('>', "&gt;");
     [placeholder, &url_part(placeholder), &in_xml].into_iter().any(|form| text.contains(&form.to_ascii_lowercase()))

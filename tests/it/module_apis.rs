@@ -222,6 +222,10 @@ fn no_command_and_no_path_gets_the_name_of_a_secret_as_a_password() {
             "would send the text `<secret word>`",
         );
     }
+    assert_not_sent(
+        r#"http "POST" "/add" body="{{ row.pasword | reveal }}""#,
+        "`reveal` needs a text, and gets: undefined",
+    );
     assert_not_sent(r#"tcp send="/add {{ password }}""#, "would send the text `<secret word>`");
 }
 
@@ -297,7 +301,7 @@ fn the_plan_of_a_case_fails_if_a_request_can_not_be_rendered() {
     }"#;
     let module = module_of_guide("mailer").replace("'size': row.size", "'size': row.sise");
     let did = esplan(with_module("mailer", &module, case).path(), &["modules", "test", "mailer"]);
-    assert!(did.code == 1 && did.stdout.contains("queues of mailer can't be written"), "{did:?}");
+    assert!(did.code == 1 && did.stdout.contains("queues of mailer: the request can't be made"), "{did:?}");
 }
 
 #[test]
@@ -317,6 +321,31 @@ fn a_plain_setting_sends_neither_a_secret_nor_its_name() {
             }}"#
         );
         assert_passes("broker", &module.replace("value | tojson", body), &case);
+    }
+}
+
+#[test]
+fn a_secret_in_a_hook_refuses_the_plan_before_any_restart() {
+    let is_refused = r#"has "uses the secret `word`" "--waive broker.secret-in-hook""#;
+    for (properties, body, expected) in [
+        ("", "password", is_refused),
+        ("", "password | reveal", is_refused),
+        ("", "port", r#"lacks "secret-in-hook""#),
+        (r#"when="port == 1""#, "password", r#"lacks "secret-in-hook""#),
+    ] {
+        let with_hook = format!(
+            r#"rolling {{ after-ready {{ call {properties} {{ http "POST" "/login" body="{{{{ {body} }}}}"; }}; }}; }}
+            params {{ password type="secret";"#
+        );
+        let case = format!(
+            r#"case "it" {{
+                secret "word" "WORD" from="env"
+                before {{ roles {{ broker on="node1" {{ password "word"; }} }} }}
+                roles {{ broker on="node1" {{ password "word"; config {{ size 1; }} }} }}
+                plan {{ {expected}; }}
+            }}"#
+        );
+        assert_passes("broker", &module_of_guide("broker").replace("params {", &with_hook), &case);
     }
 }
 

@@ -48,7 +48,11 @@ impl SettingCanary<'_> {
         let suspects = self.trials();
         let is_judged = self.site.or_halt(self.begin_trial(step, value).await).await?;
         if let Err(trouble) = self.site.recorded(ActionKind::Repair, self.setting.write(value)).await {
-            let then = "a write that failed may still have taken effect; the next esapply finds that out";
+            let then = if trouble.cause == Cause::Module {
+                "this request was not sent, but those for other entries may have been"
+            } else {
+                "a write that failed may still have taken effect; the next esapply finds that out"
+            };
             let halt = self.site.halt(&StepError { action: None, ..trouble }).await;
             return Err(halt.amended(|report| report.then = format!("{then}; {NOTHING_ELSE}")));
         }

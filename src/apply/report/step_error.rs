@@ -47,6 +47,8 @@ pub(crate) enum Cause {
     Host(FailureKind),
     /// A setting could not be read or written, or a hook failed.
     Setting,
+    /// A module can't render a request.
+    Module,
     /// A certificate could not be got from its CA.
     Signing,
     /// No instance could be found that leads the service.

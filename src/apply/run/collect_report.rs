@@ -111,6 +111,7 @@ const fn next_command(cause: &Cause) -> &'static str {
             "esplan           # when the host is back, or with --without HOST"
         }
         Cause::Host(_) | Cause::Setting => "esplan           # shows what is left to do; esapply does it",
+        Cause::Module => "esapply          # correct the module first",
         Cause::Network(_) => {
             "esapply          # when that is mended; `--waive network=REASON` goes on without the check"
         }

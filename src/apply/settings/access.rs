@@ -64,7 +64,7 @@ impl SettingAccess<'_> {
             return Unmet::unanswered(error.why);
         }
         let why = format!("{}: {} can't be written: {error}", self.service, self.in_words());
-        Unmet::Fatal(StepError::new(Cause::Setting, why))
+        Unmet::Fatal(StepError::new(Cause::Module, why))
     }
 
     fn in_words(self) -> String {

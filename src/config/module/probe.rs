@@ -340,9 +340,9 @@ pub enum ProbeKind {
 
 impl ProbeKind {
     /// The templates of a request that a module writes out itself.
-    pub(super) fn texts(&self) -> Vec<&Template> {
+    pub fn texts(&self) -> Vec<&Template> {
         match self {
-            Self::Http { path, body, .. } => [path].into_iter().chain(body).collect(),
+            Self::Http { path, body, also, .. } => [path].into_iter().chain(body).chain(also).collect(),
             Self::Tcp { send } => send.iter().collect(),
             Self::Exec { command } => command.iter().collect(),
             Self::Kafka(_) => Vec::new(),
@@ -351,9 +351,9 @@ impl ProbeKind {
 
     /// Whether its request may use a variable.
     pub fn may_use(&self, name: &str) -> bool {
-        let has_further_texts = matches!(self, Self::Kafka(_) | Self::Http { also: Some(_), .. });
         let uses = |text: &Template| crate::expr::template_names(&text.0).is_ok_and(|used| used.contains(name));
-        has_further_texts || self.texts().into_iter().any(uses)
+        // `texts` has none of the templates of this protocol.
+        matches!(self, Self::Kafka(_)) || self.texts().into_iter().any(uses)
     }
 
     /// Whether the server of this protocol reads its key only as PKCS #8. Its pinned modules can't say so.

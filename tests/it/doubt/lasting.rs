@@ -191,6 +191,7 @@ fn a_setting_whose_request_can_not_be_rendered_fails_at_once() {
         let took = run.events.last().expect("an end").at;
         assert!(run.exit_code() == 4 && took.as_secs() < 20, "{:?} after {took:?}", run.end());
         assert!(run.failure().why.contains("setting limit can't be written"), "{}", run.report());
+        assert!(run.failure().then.contains("was not sent"), "{}", run.report());
     });
 }
 

@@ -35,9 +35,7 @@ pub(super) fn add_to(engine: &mut Environment<'_>) {
 
 /// The text that a filter is applied to. The engine's own error would not name the filter.
 fn input_of<'a>(filter: &str, value: &'a Value) -> Result<&'a str, Error> {
-    value.as_str().ok_or_else(|| {
-        failed(&format!("`{filter}` needs a text, and gets: {}; check the name before it", value.kind()))
-    })
+    value.as_str().ok_or_else(|| failed(&format!("`{filter}` needs a text, but its input is {}", value.kind())))
 }
 
 /// Fails inside `where` and `each`, whose results are kept for later use, and in a text that messages show. A service would

@@ -224,7 +224,7 @@ fn no_command_and_no_path_gets_the_name_of_a_secret_as_a_password() {
     }
     assert_not_sent(
         r#"http "POST" "/add" body="{{ row.pasword | reveal }}""#,
-        "`reveal` needs a text, and gets: undefined",
+        "`reveal` needs a text, but its input is undefined",
     );
     assert_not_sent(r#"tcp send="/add {{ password }}""#, "would send the text `<secret word>`");
 }
@@ -327,16 +327,16 @@ fn a_plain_setting_sends_neither_a_secret_nor_its_name() {
 #[test]
 fn a_secret_in_a_hook_refuses_the_plan_before_any_restart() {
     let is_refused = r#"has "uses the secret `word`" "--waive broker.secret-in-hook""#;
-    for (properties, body, expected) in [
-        ("", "password", is_refused),
-        ("", "password | reveal", is_refused),
-        ("", "port", r#"lacks "secret-in-hook""#),
-        (r#"when="port == 1""#, "password", r#"lacks "secret-in-hook""#),
+    let is_accepted = r#"lacks "secret-in-hook""#;
+    for (hook, expected) in [
+        (r#"call { http "POST" "/login" body="{{ password }}"; }"#, is_refused),
+        (r#"call { http "POST" "/login" body="{{ password | reveal }}"; }"#, is_refused),
+        (r#"set "runtime-settings" to=1; restore "runtime-settings""#, is_refused),
+        (r#"call { http "POST" "/login" body="{{ port }}"; }"#, is_accepted),
+        (r#"call when="port == 1" { http "POST" "/login" body="{{ password }}"; }"#, is_accepted),
+        (r#"call best-effort=#true { http "POST" "/login" body="{{ password }}"; }"#, is_accepted),
     ] {
-        let with_hook = format!(
-            r#"rolling {{ after-ready {{ call {properties} {{ http "POST" "/login" body="{{{{ {body} }}}}"; }}; }}; }}
-            params {{ password type="secret";"#
-        );
+        let with_hook = format!(r#"rolling {{ after-ready {{ {hook}; }}; }}; params {{ password type="secret";"#);
         let case = format!(
             r#"case "it" {{
                 secret "word" "WORD" from="env"
@@ -345,7 +345,11 @@ fn a_secret_in_a_hook_refuses_the_plan_before_any_restart() {
                 plan {{ {expected}; }}
             }}"#
         );
-        assert_passes("broker", &module_of_guide("broker").replace("params {", &with_hook), &case);
+        assert_passes(
+            "broker",
+            &module_of_guide("broker").replace("value | tojson", "password").replace("params {", &with_hook),
+            &case,
+        );
     }
 }
 

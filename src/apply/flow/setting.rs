@@ -49,7 +49,7 @@ impl SettingCanary<'_> {
         let is_judged = self.site.or_halt(self.begin_trial(step, value).await).await?;
         if let Err(trouble) = self.site.recorded(ActionKind::Repair, self.setting.write(value)).await {
             let then = if trouble.cause == Cause::Module {
-                "this request was not sent, but those for other entries may have been"
+                "this request was not sent; earlier requests of this step, if any, may have taken effect"
             } else {
                 "a write that failed may still have taken effect; the next esapply finds that out"
             };

@@ -47,7 +47,7 @@ pub(crate) enum Cause {
     Host(FailureKind),
     /// A setting could not be read or written, or a hook failed.
     Setting,
-    /// A module can't render a request.
+    /// A module can't render a request, or evaluate the condition of a hook.
     Module,
     /// A certificate could not be got from its CA.
     Signing,

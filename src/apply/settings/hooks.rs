@@ -82,7 +82,7 @@ fn request_to_service(probe: &Probe, instance: &Instance) -> Option<Vec<String>>
 /// The instances for which the condition of a hook holds.
 fn concerned<'i>(when: Option<&Expr>, instances: &'i [Arc<Instance>]) -> Result<Vec<&'i Arc<Instance>>, StepError> {
     let Some(Expr(text)) = when else { return Ok(instances.iter().collect()) };
-    let wrong = |error| StepError::new(Cause::Setting, format!("`{}` can't be evaluated: {error}", text.value));
+    let wrong = |error| StepError::new(Cause::Module, format!("`{}` can't be evaluated: {error}", text.value));
     let if_concerned = |one: &'i Arc<Instance>| Ok(one.context.eval_bool(&text.value).map_err(wrong)?.then_some(one));
     instances.iter().map(if_concerned).filter_map(Result::transpose).collect()
 }

@@ -7,6 +7,7 @@ use crate::model::{ProcessLimits, RoleId};
 use std::io::Write as _;
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
+use std::time::Duration;
 
 /// A folder as a host would have it, with one instance in it.
 struct Sandbox {

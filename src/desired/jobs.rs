@@ -20,6 +20,9 @@ use std::collections::BTreeMap;
 /// Permission bits of a job's files, which may have secrets in them.
 const MODE: u32 = 0o600;
 
+/// The rendered files of one job, by path. Most are scripts that are the same on all hosts of a role.
+type FileMemos = BTreeMap<String, Memo<DesiredFile>>;
+
 /// Every job of every role on each of its hosts, sorted.
 pub(super) fn all(
     declaration: Declaration<'_>,
@@ -39,8 +42,7 @@ pub(super) fn all(
         names
     };
     let mut jobs = Vec::new();
-    // Most files are scripts that are the same on all hosts of a role.
-    let mut file_memos: BTreeMap<_, Memo<DesiredFile>> = BTreeMap::new();
+    let mut file_memos: BTreeMap<(usize, &Name), FileMemos> = BTreeMap::new();
     let mut service_contexts = ServiceContexts::new(declaration.cluster, neighbours);
     for draft in drafts.values().filter(|draft| draft.sound && !draft.module.jobs.is_empty()) {
         let Some(names) = service_contexts.of(draft, mistakes) else { continue };
@@ -56,14 +58,8 @@ pub(super) fn all(
             if draft.module.process.is_none() && refuse(draft, &mut renderer) != Some(false) {
                 break;
             }
-            let render_files = |renderer: &mut Renderer<'_>| {
-                let render = |(path, spec): (&String, &JobFile)| {
-                    let memo = file_memos.entry((draft.common.number, name, path.clone())).or_default();
-                    remembered(memo, &watched, |_| file(draft.module, draft.role.span, path, spec, renderer))
-                };
-                spec.files.iter().map(render).collect()
-            };
-            jobs.extend(job(draft, name, spec, needs, render_files, &mut renderer));
+            let memos = file_memos.entry((draft.common.number, name)).or_default();
+            jobs.extend(job(draft, name, spec, needs, &watched, memos, &mut renderer));
         }
     }
     jobs
@@ -74,7 +70,8 @@ fn job(
     name: &Name,
     spec: &Job,
     needs: Vec<ServiceName>,
-    render_files: impl FnOnce(&mut Renderer<'_>) -> Option<Vec<DesiredFile>>,
+    watched: &Watched,
+    file_memos: &mut FileMemos,
     renderer: &mut Renderer<'_>,
 ) -> Option<DesiredJob> {
     if !renderer.holds(spec.when.as_ref())? {
@@ -102,7 +99,11 @@ fn job(
     for name in ["HOME", "TMPDIR"] {
         env.entry(name.to_owned()).or_insert_with(|| folder.clone());
     }
-    let files = if repeats.is_some() { Vec::new() } else { render_files(renderer)? };
+    let mut files = Vec::new();
+    for (path, spec) in spec.files.iter().filter(|_| repeats.is_none()) {
+        let memo = file_memos.entry(path.clone()).or_default();
+        files.push(remembered(memo, watched, |_| file(draft.module, draft.role.span, path, spec, renderer))?);
+    }
     Some(DesiredJob {
         name: name.clone(),
         role: draft.id.role.clone(),

@@ -113,7 +113,7 @@ fn wanted_by_all(inventory: &Inventory, members: &[&Instance], rule: &LiveSettin
 pub(super) fn wanted(inventory: &Inventory, one: &Instance, rule: &LiveSetting) -> Option<Value> {
     let seen = seen(inventory, one);
     let current = seen.and_then(|seen| seen.current);
-    let now = || value_in(one, rule, current, seen);
+    let value_of_current = || value_in(one, rule, current, seen);
     let should = match hold(inventory, one) {
         // The planner refuses a rule that fails; see `failed_setting_rules`.
         None => one.live_value(rule).ok()?,
@@ -121,10 +121,12 @@ pub(super) fn wanted(inventory: &Inventory, one: &Instance, rule: &LiveSetting) 
         Some(hold) => value_in(one, rule, hold.to, seen),
     }?;
     if rule.by_entry {
-        return wanted_entries(should, now().as_ref());
+        return wanted_entries(should, value_of_current().as_ref());
     }
-    let was_declared = || now().is_some_and(|now| !now.is_null());
-    (!should.is_null() || was_declared()).then_some(should)
+    if should.is_null() && value_of_current().is_none_or(|value| value.is_null()) {
+        return None;
+    }
+    Some(should)
 }
 
 /// The entries of a map that are declared, and `null` for those that were declared before.

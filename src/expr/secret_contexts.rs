@@ -35,8 +35,8 @@ impl Context {
         self.shared(SECRET_VALUES).is_some()
     }
 
-    /// In a test case the value of a secret is its placeholder. This context has another text for such values, so a
-    /// placeholder that it renders was not revealed.
+    /// Gives the secrets of a test case the value `made up`. Their value is otherwise their placeholder, so a body with
+    /// `reveal` would look the same as one without it.
     #[must_use]
     pub fn with_made_up_values(&self) -> Self {
         let Some(serde_json::Value::Object(mut values)) = self.get(SECRET_VALUES) else { return self.clone() };

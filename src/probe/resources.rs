@@ -82,8 +82,8 @@ async fn send(
         }
         let entry = only.map_or_else(String::new, |one| format!("{}: ", printable(&one.name, LONGEST)));
         if let Err(error) = scope.write(request).await {
-            // The next try reads the entry again, and may be able to render that.
-            let is_permanent = error.is_permanent && !request.kind.may_use("present");
+            // The next try reads an existing entry again, and may be able to render that.
+            let is_permanent = error.is_permanent && only.is_none_or(|one| one.state == EntryState::New);
             return Err(WriteError { why: format!("{entry}{error}"), is_permanent });
         }
     }

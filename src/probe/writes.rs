@@ -1,6 +1,5 @@
 //! Requests that change a service: those of settings, resources and hooks.
 
-use super::answer::ProbeError;
 use super::readers::AnswerReaders;
 use super::request::ProbeRequest;
 use super::scope::ProbeScope;
@@ -17,13 +16,13 @@ impl ProbeScope<'_> {
             return Ok(());
         }
         Err(match self.of_used_service(probe).as_ref().unwrap_or(&self).rendering_error(probe) {
-            Some(error) => WriteError { why: error.to_string(), is_permanent: true },
+            Some(why) => WriteError { why, is_permanent: true },
             None => verdict.says.into(),
         })
     }
 
-    /// The first error, if rendering fails for every member.
-    fn rendering_error(&self, probe: &Probe) -> Option<ProbeError> {
+    /// The first error with its instance, if rendering fails for every member.
+    fn rendering_error(&self, probe: &Probe) -> Option<String> {
         let readers = AnswerReaders::of(probe, Some(""));
         let mut first_error = None;
         for &instance in self.members.iter().filter(|member| member.listens_for(probe)) {
@@ -32,7 +31,7 @@ impl ProbeScope<'_> {
             let Err(error) = ProbeRequest::render(probe, target, &self.context(instance, readers), readers) else {
                 return None;
             };
-            first_error.get_or_insert(error);
+            first_error.get_or_insert_with(|| format!("{}: {error}", instance.id));
         }
         first_error
     }

@@ -299,9 +299,21 @@ fn the_plan_of_a_case_fails_if_a_request_can_not_be_rendered() {
         answer "/queues" "{}"
         drift { lacks "DELETE"; }
     }"#;
-    let module = module_of_guide("mailer").replace("'size': row.size", "'size': row.sise");
+    let module = module_of_guide("mailer").replace("'size': row.size", "'size': row.sise + 1");
     let did = esplan(with_module("mailer", &module, case).path(), &["modules", "test", "mailer"]);
     assert!(did.code == 1 && did.stdout.contains("queues of mailer: the request can't be made"), "{did:?}");
+    assert!(did.stdout.contains("row.sise"), "{did:?}");
+}
+
+#[test]
+fn the_plan_of_a_case_shows_a_write_that_the_service_refuses() {
+    let case = r#"case "it" {
+        roles { mailer on="node1" { queue "a"; } }
+        answer "GET /queues" "{}"
+        answer "POST /queues" "full" status=507
+        drift { has "queues is not written" "507"; }
+    }"#;
+    assert_passes("mailer", &module_of_guide("mailer"), case);
 }
 
 #[test]

@@ -349,13 +349,6 @@ impl ProbeKind {
         }
     }
 
-    /// Whether its request may use a variable.
-    pub fn may_use(&self, name: &str) -> bool {
-        let uses = |text: &Template| crate::expr::template_names(&text.0).is_ok_and(|used| used.contains(name));
-        // `texts` has none of the templates of this protocol.
-        matches!(self, Self::Kafka(_)) || self.texts().into_iter().any(uses)
-    }
-
     /// Whether the server of this protocol reads its key only as PKCS #8. Its pinned modules can't say so.
     pub(super) const fn server_reads_only_pkcs8(&self) -> bool {
         matches!(self, Self::Kafka(_))

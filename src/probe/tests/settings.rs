@@ -5,8 +5,10 @@ use super::support::{
     template,
 };
 use crate::diag::Span;
-use crate::host::{HookTime, Services as _};
-use crate::model::{Hook, HttpMethod, Module, ProbeKind, ProbeOn, ServiceSetting, StatusLine, ValueProbe};
+use crate::host::{HookTime, Services as _, WriteError};
+use crate::model::{
+    Hook, HttpMethod, Module, ProbeKind, ProbeOn, Resource, ResourceEntries, ServiceSetting, StatusLine, ValueProbe,
+};
 use serde_json::{Value, json};
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex};
@@ -83,9 +85,46 @@ async fn a_write_that_can_not_be_rendered_is_not_worth_another_try() {
     let prober = prober(module, &[closed().await]);
     let failure = async |value| prober.write_setting(&service(), &name("allocation"), &value).await.unwrap_err();
     let misspelt = failure(json!({ "sise": 1 })).await;
-    assert!(misspelt.is_permanent && misspelt.why.contains("can't be made"), "{misspelt}");
+    assert!(misspelt.is_permanent && misspelt.why.contains("store@n1: the request can't be made"), "{misspelt}");
     let unreachable = failure(json!({ "size": 1 })).await;
     assert!(!unreachable.is_permanent && unreachable.why.contains("nothing listens"), "{unreachable}");
+}
+
+/// The error of a write that can't be rendered, after the service has answered with these differences or entries.
+async fn unrendered_write(answer: &str, entries: Option<ResourceEntries>) -> WriteError {
+    let mut module = with_setting();
+    let setting = &mut module.settings[0];
+    setting.differences = true;
+    setting.entries = entries;
+    setting.read.value = expr("body");
+    setting.write.kind = ProbeKind::Tcp { send: Some(template("SET {{ unknown }}")) };
+    let prober = prober(module, &[http("200 OK", answer).await]);
+    let error = prober.write_setting(&service(), &name("allocation"), &json!(null)).await.unwrap_err();
+    assert!(error.why.contains("can't be made"), "{error}");
+    error
+}
+
+#[tokio::test]
+async fn a_write_that_depends_on_an_answer_is_worth_another_try() {
+    let ServiceSetting { read, write, span, .. } = with_setting().settings[0].clone();
+    let queues = ResourceEntries::Declared(Arc::new(Resource {
+        name: name("queues"),
+        when: None,
+        before_start: false,
+        together: false,
+        undo: None,
+        wanted: expr("[{'name': 'a'}]"),
+        read,
+        ours: None,
+        same: Some(expr("false")),
+        create: write,
+        update: None,
+        delete: None,
+        span,
+    }));
+    assert!(!unrendered_write(r#"{"a": {}}"#, None).await.is_permanent, "differences");
+    assert!(!unrendered_write(r#"{"a": {}}"#, Some(queues.clone())).await.is_permanent, "an entry that exists");
+    assert!(unrendered_write("{}", Some(queues)).await.is_permanent, "a new entry");
 }
 
 #[tokio::test]

@@ -4,7 +4,7 @@ use super::Instance;
 use super::refusals::{Logins, ModuleObjection, ObjectionTime, Objections};
 use crate::diag::Span;
 use crate::expr::contains_in_any_form;
-use crate::model::{Hook, Secret, SecretRef};
+use crate::model::{Expr, Hook, Secret, SecretRef};
 use indexmap::IndexMap;
 use serde_json::json;
 
@@ -37,17 +37,15 @@ pub(super) fn judge(instance: &Instance, role: Span, secrets: &IndexMap<String, 
 
 /// The texts of a hook's request that must succeed, as far as they can be rendered before a run.
 fn texts_of_request(hook: &Hook, instance: &Instance) -> Vec<String> {
-    let (probe, value, when) = match hook {
-        Hook::Call { probe, best_effort: false, when, .. } => (&**probe, None, when),
-        Hook::Set { setting, to, when } => match instance.module.settings.get(setting) {
-            Some(setting) if !setting.differences => (&setting.write, Some(to), when),
+    let may_apply = |when: Option<&Expr>| when.is_none_or(|when| instance.context.eval_bool(&when.0).unwrap_or(true));
+    let (probe, value) = match hook {
+        Hook::Call { probe, best_effort: false, when, .. } if may_apply(when.as_ref()) => (&**probe, None),
+        Hook::Set { setting, to, when } if may_apply(when.as_ref()) => match instance.module.settings.get(setting) {
+            Some(setting) if !setting.differences && may_apply(setting.when.as_ref()) => (&setting.write, Some(to)),
             _ => return Vec::new(),
         },
         _ => return Vec::new(),
     };
-    if when.as_ref().is_some_and(|when| instance.context.eval_bool(&when.0) == Ok(false)) {
-        return Vec::new();
-    }
     let context = instance.context.with(&json!({ "value": value }));
     probe.kind.texts().iter().filter_map(|text| context.render(&text.0).ok()).collect()
 }

@@ -100,9 +100,11 @@ fn job(
         env.entry(name.to_owned()).or_insert_with(|| folder.clone());
     }
     let mut files = Vec::new();
-    for (path, spec) in spec.files.iter().filter(|_| repeats.is_none()) {
-        let memo = file_memos.entry(path.clone()).or_default();
-        files.push(remembered(memo, watched, |_| file(draft.module, draft.role.span, path, spec, renderer))?);
+    if repeats.is_none() {
+        for (path, spec) in &spec.files {
+            let memo = file_memos.entry(path.clone()).or_default();
+            files.push(remembered(memo, watched, |_| file(draft.module, draft.role.span, path, spec, renderer))?);
+        }
     }
     Some(DesiredJob {
         name: name.clone(),

@@ -317,6 +317,22 @@ fn the_plan_of_a_case_shows_a_write_that_the_service_refuses() {
 }
 
 #[test]
+fn no_case_is_needed_for_foreign_entries_if_there_can_be_none() {
+    let case =
+        r#"case "it" { roles { mailer on="node1"; }; answer "GET /queues" "{}"; settled "queues" holds=#true; }"#;
+    for (ours, needs_case) in [
+        (r#""present.mine""#, true),
+        (r#""true""#, false),
+        (r#""present.mine" take-over="true""#, false),
+        (r#""present.mine" accept="true""#, false),
+    ] {
+        let module = module_of_guide("mailer").replace("ours \"", &format!("ours {ours} // \""));
+        let did = esplan(with_module("mailer", &module, case).path(), &["modules", "test", "mailer"]);
+        assert_eq!((did.code, did.stdout.contains("foreign-queues")), (0, needs_case), "{ours}: {did:?}");
+    }
+}
+
+#[test]
 fn a_plain_setting_sends_neither_a_secret_nor_its_name() {
     for (body, says) in [
         ("password", "would send the text `<secret word>`"),
@@ -340,15 +356,21 @@ fn a_plain_setting_sends_neither_a_secret_nor_its_name() {
 fn a_secret_in_a_hook_refuses_the_plan_before_any_restart() {
     let is_refused = r#"has "uses the secret `word`" "--waive broker.secret-in-hook""#;
     let is_accepted = r#"lacks "secret-in-hook""#;
+    let absent_setting = r#"setting "login" when="port == 1" {
+        read { http "GET" "/login" on="any" value="text"; }
+        write { http "POST" "/login" on="any" body="{{ password }}"; }
+    }"#;
     for (hook, expected) in [
         (r#"call { http "POST" "/login" body="{{ password }}"; }"#, is_refused),
         (r#"call { http "POST" "/login" body="{{ password | reveal }}"; }"#, is_refused),
         (r#"set "runtime-settings" to=1; restore "runtime-settings""#, is_refused),
+        (r#"set "login" to=1; restore "login""#, is_accepted),
         (r#"call { http "POST" "/login" body="{{ port }}"; }"#, is_accepted),
         (r#"call when="port == 1" { http "POST" "/login" body="{{ password }}"; }"#, is_accepted),
         (r#"call best-effort=#true { http "POST" "/login" body="{{ password }}"; }"#, is_accepted),
     ] {
-        let with_hook = format!(r#"rolling {{ after-ready {{ {hook}; }}; }}; params {{ password type="secret";"#);
+        let with_hook =
+            format!(r#"{absent_setting}; rolling {{ after-ready {{ {hook}; }}; }}; params {{ password type="secret";"#);
         let case = format!(
             r#"case "it" {{
                 secret "word" "WORD" from="env"

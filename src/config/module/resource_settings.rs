@@ -71,8 +71,12 @@ impl Resource {
         }
     }
 
-    /// The rule about declared entries that others made.
+    /// The rule about declared entries that others made. `None` if it could never refuse: no case could cover it.
     fn refusal(&self, ours: &Ownership) -> Option<ConsequenceRule> {
+        let mut permissions = [&ours.condition].into_iter().chain(&ours.take_over).chain(&ours.accept);
+        if permissions.any(|condition| condition.0.trim() == "true") {
+            return None;
+        }
         let name = ours.rule.clone().or_else(|| Name::new(&format!("foreign-{}", self.name)).ok())?;
         let foreign = format!(
             "(observed if observed is mapping else {{}}) | items | selectattr('1', 'equalto', '{}') | map('first') | list",

@@ -90,15 +90,15 @@ async fn a_write_that_can_not_be_rendered_is_not_worth_another_try() {
     assert!(!unreachable.is_permanent && unreachable.why.contains("nothing listens"), "{unreachable}");
 }
 
-/// The error of a write that can't be rendered, after the service has answered with these differences or entries.
-async fn unrendered_write(answer: &str, entries: Option<ResourceEntries>) -> WriteError {
+/// The error of a write that can't be rendered, after the service has answered with an empty entry `a`.
+async fn unrendered_write(line: &str, entries: Option<ResourceEntries>) -> WriteError {
     let mut module = with_setting();
     let setting = &mut module.settings[0];
     setting.differences = true;
     setting.entries = entries;
     setting.read.value = expr("body");
-    setting.write.kind = ProbeKind::Tcp { send: Some(template("SET {{ unknown }}")) };
-    let prober = prober(module, &[http("200 OK", answer).await]);
+    setting.write.kind = ProbeKind::Tcp { send: Some(template(line)) };
+    let prober = prober(module, &[http("200 OK", r#"{"a": {}}"#).await]);
     let error = prober.write_setting(&service(), &name("allocation"), &json!(null)).await.unwrap_err();
     assert!(error.why.contains("can't be made"), "{error}");
     error
@@ -122,9 +122,9 @@ async fn a_write_that_depends_on_an_answer_is_worth_another_try() {
         delete: None,
         span,
     }));
-    assert!(!unrendered_write(r#"{"a": {}}"#, None).await.is_permanent, "differences");
-    assert!(!unrendered_write(r#"{"a": {}}"#, Some(queues.clone())).await.is_permanent, "an entry that exists");
-    assert!(unrendered_write("{}", Some(queues)).await.is_permanent, "a new entry");
+    assert!(!unrendered_write("SET {{ value.a.size }}", None).await.is_permanent);
+    assert!(!unrendered_write("SET {{ present.size }}", Some(queues.clone())).await.is_permanent);
+    assert!(unrendered_write("SET {{ row.size }}", Some(queues)).await.is_permanent);
 }
 
 #[tokio::test]

@@ -101,9 +101,9 @@ fn job(
     }
     let mut files = Vec::new();
     if repeats.is_none() {
-        for (path, spec) in &spec.files {
+        for (path, job_file) in &spec.files {
             let memo = file_memos.entry(path.clone()).or_default();
-            files.push(remembered(memo, watched, |_| file(draft.module, draft.role.span, path, spec, renderer))?);
+            files.push(remembered(memo, watched, |_| file(draft.module, draft.role.span, path, job_file, renderer))?);
         }
     }
     Some(DesiredJob {

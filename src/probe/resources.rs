@@ -90,6 +90,7 @@ async fn send(
     Ok(())
 }
 
+/// Looks only at the texts of `http`, `tcp` and `exec`.
 fn uses_present(request: &Probe) -> bool {
     request.kind.texts().iter().any(|text| template_names(&text.0).is_ok_and(|names| names.contains("present")))
 }

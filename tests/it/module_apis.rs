@@ -299,10 +299,14 @@ fn the_plan_of_a_case_fails_if_a_request_can_not_be_rendered() {
         answer "/queues" "{}"
         drift { lacks "DELETE"; }
     }"#;
-    let module = module_of_guide("mailer").replace("'size': row.size", "'size': row.sise + 1");
-    let did = esplan(with_module("mailer", &module, case).path(), &["modules", "test", "mailer"]);
-    assert!(did.code == 1 && did.stdout.contains("queues of mailer: the request can't be made"), "{did:?}");
-    assert!(did.stdout.contains("row.sise"), "{did:?}");
+    for (typo, says) in
+        [("'size': row.sise", "`size` of the result is undefined"), ("'size': row.sise + 1", "row.sise")]
+    {
+        let module = module_of_guide("mailer").replace("'size': row.size", typo);
+        let did = esplan(with_module("mailer", &module, case).path(), &["modules", "test", "mailer"]);
+        assert!(did.code == 1 && did.stdout.contains("queues of mailer: the request can't be made"), "{did:?}");
+        assert!(did.stdout.contains(says), "{did:?}");
+    }
 }
 
 #[test]
@@ -356,21 +360,27 @@ fn a_plain_setting_sends_neither_a_secret_nor_its_name() {
 fn a_secret_in_a_hook_refuses_the_plan_before_any_restart() {
     let is_refused = r#"has "uses the secret `word`" "--waive broker.secret-in-hook""#;
     let is_accepted = r#"lacks "secret-in-hook""#;
-    let absent_setting = r#"setting "login" when="port == 1" {
-        read { http "GET" "/login" on="any" value="text"; }
-        write { http "POST" "/login" on="any" body="{{ password }}"; }
-    }"#;
+    let setting = |name: &str, when: &str| {
+        format!(
+            r#"setting "{name}" when="{when}" {{
+                read {{ http "GET" "/login" on="any" value="text"; }}
+                write {{ http "POST" "/login" on="any" body="{{{{ password }}}}"; }}
+            }};"#
+        )
+    };
+    let settings = setting("login", "port != 1") + &setting("absent", "port == 1");
     for (hook, expected) in [
         (r#"call { http "POST" "/login" body="{{ password }}"; }"#, is_refused),
         (r#"call { http "POST" "/login" body="{{ password | reveal }}"; }"#, is_refused),
         (r#"set "runtime-settings" to=1; restore "runtime-settings""#, is_refused),
-        (r#"set "login" to=1; restore "login""#, is_accepted),
+        (r#"set "login" to=1; restore "login""#, is_refused),
+        (r#"set "absent" to=1; restore "absent""#, is_accepted),
         (r#"call { http "POST" "/login" body="{{ port }}"; }"#, is_accepted),
         (r#"call when="port == 1" { http "POST" "/login" body="{{ password }}"; }"#, is_accepted),
         (r#"call best-effort=#true { http "POST" "/login" body="{{ password }}"; }"#, is_accepted),
     ] {
         let with_hook =
-            format!(r#"{absent_setting}; rolling {{ after-ready {{ {hook}; }}; }}; params {{ password type="secret";"#);
+            format!(r#"{settings} rolling {{ after-ready {{ {hook}; }}; }}; params {{ password type="secret";"#);
         let case = format!(
             r#"case "it" {{
                 secret "word" "WORD" from="env"

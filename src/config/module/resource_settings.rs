@@ -71,7 +71,7 @@ impl Resource {
         }
     }
 
-    /// The rule about declared entries that others made. `None` if it could never refuse: no case could cover it.
+    /// The rule about declared entries that others made. `None` if a condition is `true`: no case could cover it.
     fn refusal(&self, ours: &Ownership) -> Option<ConsequenceRule> {
         let mut permissions = [&ours.condition].into_iter().chain(&ours.take_over).chain(&ours.accept);
         if permissions.any(|condition| condition.0.trim() == "true") {

@@ -92,16 +92,22 @@ async fn a_write_that_can_not_be_rendered_is_not_worth_another_try() {
 
 /// The error of a write that can't be rendered, after the service has answered with an empty entry `a`.
 async fn unrendered_write(line: &str, entries: Option<ResourceEntries>) -> WriteError {
+    let port = http("200 OK", r#"{"a": {}}"#).await;
+    let prober = prober(with_differences(line, entries), &[port]);
+    let error = prober.write_setting(&service(), &name("allocation"), &json!(null)).await.unwrap_err();
+    assert!(error.why.contains("can't be made"), "{error}");
+    error
+}
+
+/// A module that writes its differences by sending this line.
+fn with_differences(line: &str, entries: Option<ResourceEntries>) -> Module {
     let mut module = with_setting();
     let setting = &mut module.settings[0];
     setting.differences = true;
     setting.entries = entries;
     setting.read.value = expr("body");
     setting.write.kind = ProbeKind::Tcp { send: Some(template(line)) };
-    let prober = prober(module, &[http("200 OK", r#"{"a": {}}"#).await]);
-    let error = prober.write_setting(&service(), &name("allocation"), &json!(null)).await.unwrap_err();
-    assert!(error.why.contains("can't be made"), "{error}");
-    error
+    module
 }
 
 #[tokio::test]

@@ -74,6 +74,7 @@ mod module_cases;
 mod module_guide;
 mod module_mistakes;
 mod module_names;
+mod module_secrets;
 mod module_updates;
 mod modules;
 #[cfg(feature = "mutants")]

@@ -1,7 +1,7 @@
 //! Compiled templates and expressions, kept by their text. A plan evaluates the same few texts for each role, and a gate
 //! does so several times a second. Compiling takes longer than most evaluations.
 
-use super::{ExprError, scan};
+use super::{ExprError, scan, slices};
 use minijinja::{Environment, Error, Template};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
@@ -83,8 +83,16 @@ impl CompiledTemplate {
         self.paths.get_or_init(|| self.undeclared(true))
     }
 
+    /// Whether it uses a name from its context outside of sliced values.
+    pub(super) fn uses_unsliced(&self, name: &str) -> bool {
+        self.engine.get_template(NAME).is_ok_and(|template| template.undeclared_variables(false).contains(name))
+    }
+
     fn undeclared(&self, with_attributes: bool) -> BTreeSet<String> {
-        let template = self.engine.get_template(NAME);
-        template.iter().flat_map(|template| template.undeclared_variables(with_attributes)).collect()
+        let Ok(template) = self.engine.get_template(NAME) else { return BTreeSet::new() };
+        let copy = slices::as_indices(template.source(), true);
+        // The copy is nested more deeply, so it may exceed a limit that the text keeps.
+        let compiled_copy = copy.as_deref().and_then(|copy| self.engine.template_from_str(copy).ok());
+        compiled_copy.unwrap_or(template).undeclared_variables(with_attributes).into_iter().collect()
     }
 }

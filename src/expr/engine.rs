@@ -4,7 +4,8 @@ use super::bounded::{BoundedText, MAX_OUTPUT, to_json};
 use super::compiled::{ByText, CompiledTemplate};
 use super::layers::{few_names, stacked};
 use super::{
-    ExprError, ExprErrorKind, complete, each_row, functions, rows, scan, secret_filters, table_filters, text_filters,
+    ExprError, ExprErrorKind, complete, each_row, functions, rows, scan, secret_filters, slices, table_filters,
+    text_filters,
 };
 use minijinja::syntax::SyntaxConfig;
 use minijinja::value::{Enumerator, Object, ObjectRepr, Serde};
@@ -269,7 +270,21 @@ pub(super) fn template_names(text: &str) -> Result<BTreeSet<String>, ExprError> 
 
 /// Compiles an expression. Returns the names that it uses from its context.
 pub(super) fn expression_names(text: &str) -> Result<BTreeSet<String>, ExprError> {
-    Ok(only_context(expression(text)?.undeclared_variables(false)))
+    let compiled = expression(text)?;
+    // The copy is nested more deeply, so it may exceed a limit that the text keeps.
+    let compiled_copy = slices::as_indices(text, false).and_then(|copy| expression(&copy).ok());
+    Ok(only_context(compiled_copy.unwrap_or(compiled).undeclared_variables(false)))
+}
+
+/// Whether a name that the text uses stands only in sliced values, as `row` does in `row.name[:4]`.
+///
+/// Released modules load with an unknown name there, and work unless that part is evaluated. They must keep loading.
+pub fn is_only_sliced(name: &str, text: &str, is_template: bool) -> bool {
+    if is_template {
+        template(text).is_ok_and(|compiled| !compiled.uses_unsliced(name))
+    } else {
+        expression(text).is_ok_and(|compiled| !compiled.undeclared_variables(false).contains(name))
+    }
 }
 
 /// The attributes of a name that a template uses.

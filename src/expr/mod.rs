@@ -21,6 +21,7 @@ mod rows;
 mod scan;
 mod secret_contexts;
 mod secret_filters;
+mod slices;
 mod table;
 mod table_filters;
 #[cfg(test)]
@@ -35,7 +36,7 @@ mod watch;
 pub use bounded::MAX_OUTPUT;
 pub use complete::COMPLETE;
 pub use data::RowShape;
-pub use engine::{Context, SharedValue};
+pub use engine::{Context, SharedValue, is_only_sliced};
 pub use error::{ExprError, ExprErrorKind};
 pub use functions::{loopback, url_host};
 pub use included::with_included;

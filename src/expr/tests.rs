@@ -50,6 +50,15 @@ fn names_from_outside_are_known_before_rendering() {
 }
 
 #[test]
+fn names_in_a_sliced_value_are_known_before_rendering() {
+    let names = |names: &str| names.split(' ').map(str::to_owned).collect();
+    assert_eq!(expression_names("(a.x | f(b))[c[1:][0]:][::d] + [{'é:]': e}][:1]"), Ok(names("a b c d e")));
+    let template = "[x:{% for p in peers[:2] %}{{ p.host[1:] }}]{% endfor %}{{ services.zones[:1] }}{# y[:1] #}";
+    assert_eq!(template_names(template), Ok(names("peers services")));
+    assert_eq!(attributes(template, "services"), names("zones"));
+}
+
+#[test]
 fn units_are_whole_or_an_error() {
     let context = json!({"heap": 536_870_912, "odd": 1_000_001, "pause": 1500, "minus": -1024});
     assert_eq!(render("-Xmx{{ heap | mib }}m", &context), Ok("-Xmx512m".to_owned()));

@@ -86,9 +86,13 @@ pub(super) fn arguments(text: &str) -> Option<(Vec<&str>, usize)> {
 }
 
 pub(super) fn all_variables(text: &str, template: bool) -> Vec<Range<usize>> {
+    code(text, template).into_iter().flat_map(|code| variables(text, code)).collect()
+}
+
+/// The parts of a text that are evaluated: the tags of a template, or all of an expression.
+pub(super) fn code(text: &str, template: bool) -> Vec<Range<usize>> {
     let whole = 0..text.len();
-    let code = if template { tags(text) } else { vec![whole] };
-    code.into_iter().flat_map(|code| variables(text, code)).collect()
+    if template { tags(text) } else { vec![whole] }
 }
 
 pub(super) fn word_length(text: &str) -> usize {
@@ -152,7 +156,7 @@ fn variables(text: &str, code: Range<usize>) -> Vec<Range<usize>> {
 }
 
 /// The length of a string with its quotes.
-fn string(text: &str, quote: char) -> usize {
+pub(super) fn string(text: &str, quote: char) -> usize {
     let mut escaped = false;
     for (at, c) in text.char_indices().skip(1) {
         if c == quote && !escaped {

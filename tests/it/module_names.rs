@@ -64,6 +64,20 @@ fn a_parameter_does_not_hide_a_variable_from_another_let() {
 }
 
 #[test]
+fn a_sliced_let_parameter_or_variable_counts_as_used() {
+    let lets = r#"let limits "[most_lag, 9000]"; let "exceeds(limit)" "[body.lag][:1] > [limit][:1]"
+                  let is-late "limits[:1] | where(exceeds) | length == 1""#;
+    assert_passes(&[("let is-late \"body.lag > most_lag\"", lets)]);
+}
+
+#[test]
+fn an_unknown_name_that_is_sliced_fails_only_when_it_is_evaluated() {
+    assert_passes(&[("tick * 3", "tick * 3 if tick else tikc[:1]")]);
+    let did = edited_clock(&[("tick * 3", "tikc[:1]")]);
+    assert!(did.code != 0 && did.stdout.contains("tikc"), "{did:?}");
+}
+
+#[test]
 fn a_name_that_is_not_taken_is_one_mistake_however_many_texts_need_it() {
     for edit in [("takes most-lag from=\"clock.kdl\"", ""), ("from=\"clock.kdl\"", "from=\"../clock.kdl\"")] {
         let did = edited_clock(&[edit]);
@@ -92,6 +106,7 @@ fn a_wrong_name_is_reported_with_its_place_and_the_line_to_write() {
             "add include \"clock/other/rules.kdl\"",
         ),
         (" from=\"clock/gates.kdl\"", "", "clock.kdl:4", "write `takes is-late from=\"clock/gates.kdl\"` here"),
+        ("tick * 3", "tick\u{a0}* 3", "clock.kdl:6", "a no-break space"),
         ("tick * 3", "{{ tick }}", "clock.kdl:6", "write it without `{{` and `}}`"),
         ("body.lag > most_lag", "body.lag | most_lag", "gates.kdl:4", "call it as most_lag(…)"),
         ("body.lag > most_lag", "body.lag > 1", "gates.kdl:1", "this file never uses `most_lag`"),

@@ -38,6 +38,12 @@ pub(super) struct Let {
 }
 
 impl Let {
+    /// A variable that it needs, and that is not among `known`.
+    fn unknown_need(&self, known: &[&str]) -> Option<&String> {
+        let expression = self.expression.as_ref()?;
+        self.needs.iter().find(|need| !known.contains(&need.as_str()) && !expr::is_only_sliced(need, expression, false))
+    }
+
     /// The same with other names for some of the variables that it needs.
     fn with_renamed(&self, new_names: &BTreeMap<&str, String>) -> Result<Self, String> {
         let new_name = |name: &str| new_names.get(name).map(String::as_str);
@@ -132,7 +138,7 @@ impl Lets {
         let mut want: BTreeSet<&str> = used.iter().map(String::as_str).filter(is_variable).collect();
         for one in &named {
             want.extend(one.needs.iter().map(String::as_str));
-            if let Some(need) = one.needs.iter().find(|need| !known.contains(&need.as_str()) && !loose) {
+            if let Some(need) = one.unknown_need(known).filter(|_| !loose) {
                 let message = format!("`{}` needs `{need}`, which is not known here", one.name.value);
                 let diag = Diag::at(Code::BadTemplate, cx.word_in(&text, &one.name.value), message);
                 let place = Diag::at(Code::BadTemplate, one.name.span, "the expression").label("declared here");

@@ -14,6 +14,9 @@ use indexmap::IndexMap;
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 
+/// Characters that look like a blank or a quote, and are neither in an expression.
+const PASTED_CHARACTERS: [char; 5] = ['\u{a0}', '‘', '’', '“', '”'];
+
 /// What the nodes of a module can refer to.
 #[derive(Debug, Default)]
 pub(crate) struct Scope {
@@ -165,6 +168,8 @@ impl Scope {
                 let diag = Diag::at(Code::BadTemplate, span, format!("{what} has a syntax error"));
                 let help = if !template && text.trim_start().starts_with("{{") {
                     "an expression is no template: write it without `{{` and `}}`"
+                } else if error.message.contains("unexpected character") && text.contains(PASTED_CHARACTERS) {
+                    "it has a no-break space or a curly quote, as pasted text often does; type a plain one"
                 } else {
                     "the syntax is that of minijinja (Jinja2); `esplan manual module-expressions` lists names, functions, filters"
                 };
@@ -174,7 +179,10 @@ impl Scope {
         };
         for name in used.iter().filter(|name| !place.known.contains(&name.as_str()) && !self.lets.has(place.file, name))
         {
-            self.report_unknown(name, text, place);
+            let is_of_another_file = self.lets.visibility.how_to_take(name).is_some();
+            if is_of_another_file || !expr::is_only_sliced(name, text, template) {
+                self.report_unknown(name, text, place);
+            }
         }
         export_names::check(text, template, &self.used_services, &self.cx);
         for unknown in filters::unknown(&text.value, template) {

@@ -87,6 +87,7 @@ fn instances(
     let mut service_contexts = ServiceContexts::new(cluster, neighbours);
     let mut layers: BTreeMap<usize, RenderLayer> = BTreeMap::new();
     let mut instances = BTreeMap::new();
+    let mut first_members = BTreeMap::new();
     for draft in drafts.values().filter(|draft| draft.module.process.is_some() && draft.sound) {
         let Some(names) = service_contexts.of(draft, mistakes) else { continue };
         missing_secrets(draft, names, secrets, mistakes);
@@ -96,7 +97,9 @@ fn instances(
             let user = instance.run_as.as_ref().map(|run_as| run_as.user.as_str()).or(cluster.user.as_deref());
             layer.objector.judge(draft, neighbours.peers(draft), user, &mut objections);
             overruled_keys::judge(draft, &instance.files, &mut objections);
-            hook_secrets::judge(&instance, draft.role.span, secrets, &mut objections);
+            let first_id = *first_members.entry(instance.service.clone()).or_insert(&draft.id);
+            let first_member = instances.get(first_id).unwrap_or(&instance);
+            hook_secrets::judge(&instance, first_member, draft.role.span, secrets, &mut objections);
             instances.insert(draft.id.clone(), instance);
         }
     }

@@ -132,3 +132,27 @@ fn a_secret_in_a_hook_refuses_the_plan_before_any_restart() {
         );
     }
 }
+
+#[test]
+fn the_first_member_decides_whether_a_hook_writes_a_setting() {
+    for (first_port, expected) in
+        [(8001, r#"has "`after-ready` uses the secret""#), (8003, r#"lacks "secret-in-hook""#)]
+    {
+        let with_hook = r#"setting "login" when="port == 8001" {
+                read { http "GET" "/login" on="any" value="text"; }
+                write { http "POST" "/login" on="any" body="{{ password }}"; }
+            }
+            rolling { after-ready { set "login" to=1 when="port == 8002"; restore "login"; } }
+            params { password type="secret";"#;
+        let first = format!(r#"broker "a" on="node1" {{ password "word"; port {first_port}; }}"#);
+        let case = format!(
+            r#"case "it" {{
+                secret "word" "WORD" from="env"
+                before {{ roles {{ {first}; broker "b" on="node2" {{ password "word"; port 8002; }} }} }}
+                roles {{ {first}; broker "b" on="node2" {{ password "word"; port 8002; config {{ size 1; }} }} }}
+                plan {{ {expected}; }}
+            }}"#
+        );
+        assert_passes("broker", &module_of_guide("broker").replace("params {", with_hook), &case);
+    }
+}

@@ -3,7 +3,7 @@
 use super::scope::ProbeScope;
 use super::source::ProbeSource;
 use crate::desired::entries_by_name;
-use crate::expr::{COMPLETE, Context, ExprError, template_names};
+use crate::expr::{COMPLETE, Context, ExprError};
 use crate::host::WriteError;
 use crate::inventory::printable;
 use crate::model::{EntryState, Expr, Probe, Resource, ResourceEntries, ServiceSetting};
@@ -83,16 +83,12 @@ async fn send(
         let entry = only.map_or_else(String::new, |one| format!("{}: ", printable(&one.name, LONGEST)));
         if let Err(error) = scope.write(request).await {
             // The next try reads the entry again, and may be able to render that.
-            let is_permanent = error.is_permanent && !uses_present(request);
+            let uses_present = request.kind.texts().iter().any(|text| text.uses("present"));
+            let is_permanent = error.is_permanent && !uses_present;
             return Err(WriteError { why: format!("{entry}{error}"), is_permanent });
         }
     }
     Ok(())
-}
-
-/// Looks only at the texts of `http`, `tcp` and `exec`.
-fn uses_present(request: &Probe) -> bool {
-    request.kind.texts().iter().any(|text| template_names(&text.0).is_ok_and(|names| names.contains("present")))
 }
 
 /// `None` while the service has no such API.

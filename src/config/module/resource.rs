@@ -4,7 +4,7 @@ use super::kinds::expr;
 use super::names;
 use super::probe::{Probe, ProbeKind, Use, ValueProbe, one_probe, value_probe};
 use super::scope::Scope;
-use super::texts::{Expr, Template};
+use super::texts::Expr;
 use crate::config::read::{Node, Part, arg, child, flag, name, node, parts, prop, span, text};
 use crate::diag::{Code, Diag, Span};
 use crate::primitives::Name;
@@ -125,7 +125,7 @@ fn check_resource(resource: &Resource, node: &Node<'_>, scope: &Scope) {
     for text in requests
         .filter(|_| resource.together)
         .flat_map(|request| request.kind.texts())
-        .filter(|text| is_about_one_entry(text))
+        .filter(|text| names::ENTRY.iter().any(|name| text.uses(name)))
     {
         let diag = Diag::at(Code::BadTemplate, text.0.span, "with `together` a request has no `row` and no `present`");
         node.cx.report(diag.label("it uses one of them").help("use the list `rows`, or remove `together`"));
@@ -146,10 +146,6 @@ fn check_resource(resource: &Resource, node: &Node<'_>, scope: &Scope) {
     if undeclared_name(&resource.name).is_none() {
         node.cx.report(Diag::at(Code::BadName, node.span(), "the resource's name is too long").help("shorten it"));
     }
-}
-
-fn is_about_one_entry(text: &Template) -> bool {
-    crate::expr::template_names(&text.0).is_ok_and(|used| names::ENTRY.iter().any(|name| used.contains(*name)))
 }
 
 /// The name of the setting that deletes the entries of a resource.

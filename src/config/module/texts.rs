@@ -6,6 +6,13 @@ use crate::diag::Spanned;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Template(pub Spanned<String>);
 
+impl Template {
+    /// Whether it uses this name of its context.
+    pub fn uses(&self, name: &str) -> bool {
+        crate::expr::template_names(&self.0).is_ok_and(|used| used.contains(name))
+    }
+}
+
 /// A minijinja expression, syntax-checked when the module is read.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Expr(pub Spanned<String>);

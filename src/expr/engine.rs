@@ -276,9 +276,10 @@ pub(super) fn expression_names(text: &str) -> Result<BTreeSet<String>, ExprError
     Ok(only_context(compiled_copy.unwrap_or(compiled).undeclared_variables(false)))
 }
 
-/// Whether a name that the text uses stands only in sliced values, as `row` does in `row.name[:4]`.
+/// Whether the text uses a name of its context at most in sliced values, like `row` in `row.name[:4]`.
 ///
-/// Released modules load with an unknown name there, and work unless that part is evaluated. They must keep loading.
+/// In released modules such a name may be unknown, or mean a variable of the text that uses the `let`. They must keep
+/// loading, and render the same files.
 pub fn is_only_sliced(name: &str, text: &str, is_template: bool) -> bool {
     if is_template {
         template(text).is_ok_and(|compiled| !compiled.uses_unsliced(name))

@@ -107,6 +107,7 @@ fn a_wrong_name_is_reported_with_its_place_and_the_line_to_write() {
         ),
         (" from=\"clock/gates.kdl\"", "", "clock.kdl:4", "write `takes is-late from=\"clock/gates.kdl\"` here"),
         ("tick * 3", "tick\u{a0}* 3", "clock.kdl:6", "a no-break space"),
+        ("tick * 3", "tick ? '’'", "clock.kdl:6", "the syntax is that of minijinja"),
         ("tick * 3", "{{ tick }}", "clock.kdl:6", "write it without `{{` and `}}`"),
         ("body.lag > most_lag", "body.lag | most_lag", "gates.kdl:4", "call it as most_lag(…)"),
         ("body.lag > most_lag", "body.lag > 1", "gates.kdl:1", "this file never uses `most_lag`"),
@@ -175,6 +176,32 @@ fn the_variables_of_a_template_do_not_change_what_a_let_means() {
         file "loop" { has "node1>node1 node1>node2"; }
         file "filter" { has "node2"; lacks "node1"; }
         file "hidden" { has "12/21"; }
+    }"#;
+    let did = esplan(with_module("names", module, case).path(), &["modules", "test", "names"]);
+    assert!(did.stdout.ends_with("1 passed, 0 failed\n"), "{did:?}");
+}
+
+#[test]
+fn slices_render_as_in_released_modules() {
+    let module = r#"module "names" {
+        doc "A service."
+        let short "host.name[:4]"
+        let "with-short(row)" "row.x ~ of_row"
+        let of-row "row.y[:1]"
+        files {
+            "loop" on-change="nothing" content="{% for host in [{'name': 'other'}] %}{{ short }}.{% endfor %}"
+            "macro" on-change="nothing" content="{% macro m() %}{{ short }}.{% endmacro %}{% for host in [1] %}{{ m() }}{% endfor %}"
+            "call" on-change="nothing" content="{{ with_short({'x': 'a', 'y': 'bc'}) }}."
+            "branch" on-change="nothing" content="{% if true %}{% set z = 'abc' %}{% endif %}{{ z[:2] or unknown[:1] }}."
+        }
+        process { command "/bin/true"; }
+    }"#;
+    let case = r#"case "it" {
+        roles { names on="node1"; }
+        file "loop" { has "othe."; }
+        file "macro" { has "node."; }
+        file "call" { has "ab."; }
+        file "branch" { has "ab."; }
     }"#;
     let did = esplan(with_module("names", module, case).path(), &["modules", "test", "names"]);
     assert!(did.stdout.ends_with("1 passed, 0 failed\n"), "{did:?}");

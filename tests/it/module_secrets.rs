@@ -135,16 +135,16 @@ fn a_secret_in_a_hook_refuses_the_plan_before_any_restart() {
 
 #[test]
 fn the_first_member_decides_whether_a_hook_writes_a_setting() {
-    for (first_port, expected) in
-        [(8001, r#"has "`after-ready` uses the secret""#), (8003, r#"lacks "secret-in-hook""#)]
+    for (port_of_setting, expected) in
+        [(8001, r#"has "`after-ready` uses the secret""#), (8002, r#"lacks "secret-in-hook""#)]
     {
-        let with_hook = r#"setting "login" when="port == 8001" {
+        let with_hook = r#"setting "login" when="port == PORT" {
                 read { http "GET" "/login" on="any" value="text"; }
                 write { http "POST" "/login" on="any" body="{{ password }}"; }
             }
             rolling { after-ready { set "login" to=1 when="port == 8002"; restore "login"; } }
             params { password type="secret";"#;
-        let first = format!(r#"broker "a" on="node1" {{ password "word"; port {first_port}; }}"#);
+        let first = r#"broker "a" on="node1" { password "word"; port 8001; }"#;
         let case = format!(
             r#"case "it" {{
                 secret "word" "WORD" from="env"
@@ -153,6 +153,7 @@ fn the_first_member_decides_whether_a_hook_writes_a_setting() {
                 plan {{ {expected}; }}
             }}"#
         );
-        assert_passes("broker", &module_of_guide("broker").replace("params {", with_hook), &case);
+        let with_hook = with_hook.replace("PORT", &port_of_setting.to_string());
+        assert_passes("broker", &module_of_guide("broker").replace("params {", &with_hook), &case);
     }
 }

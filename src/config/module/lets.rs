@@ -34,14 +34,15 @@ pub(super) struct Let {
     pub(super) expression: Option<String>,
     /// The names that it needs in its context.
     pub(super) needs: BTreeSet<String>,
+    /// Those of them that stand only in sliced values; see [`expr::is_only_sliced`].
+    pub(super) sliced_needs: BTreeSet<String>,
     pub(super) used: Cell<bool>,
 }
 
 impl Let {
-    /// A variable that it needs, and that is not among `known`.
-    fn unknown_need(&self, known: &[&str]) -> Option<&String> {
-        let expression = self.expression.as_ref()?;
-        self.needs.iter().find(|need| !known.contains(&need.as_str()) && !expr::is_only_sliced(need, expression, false))
+    /// The needs that must be known where it is used, and that no variable there can hide.
+    pub(super) fn unsliced_needs(&self) -> impl Iterator<Item = &str> {
+        self.needs.difference(&self.sliced_needs).map(String::as_str)
     }
 
     /// The same with other names for some of the variables that it needs.
@@ -74,7 +75,14 @@ impl Lets {
     pub(super) fn of(module: &Spanned<ModuleName>, taken: &BTreeSet<String>) -> Self {
         let name = Spanned::new(MODULE.to_owned(), module.span);
         let expression = Some(format!("'{}'", module.value));
-        let own = Let { name, parameters: Vec::new(), expression, needs: BTreeSet::new(), used: Cell::new(true) };
+        let own = Let {
+            name,
+            parameters: Vec::new(),
+            expression,
+            needs: BTreeSet::new(),
+            sliced_needs: BTreeSet::new(),
+            used: Cell::new(true),
+        };
         Self { module: (!taken.contains(MODULE)).then_some(own), ..Self::default() }
     }
 
@@ -138,7 +146,7 @@ impl Lets {
         let mut want: BTreeSet<&str> = used.iter().map(String::as_str).filter(is_variable).collect();
         for one in &named {
             want.extend(one.needs.iter().map(String::as_str));
-            if let Some(need) = one.unknown_need(known).filter(|_| !loose) {
+            if let Some(need) = one.unsliced_needs().find(|need| !known.contains(need) && !loose) {
                 let message = format!("`{}` needs `{need}`, which is not known here", one.name.value);
                 let diag = Diag::at(Code::BadTemplate, cx.word_in(&text, &one.name.value), message);
                 let place = Diag::at(Code::BadTemplate, one.name.span, "the expression").label("declared here");
@@ -172,8 +180,9 @@ impl Lets {
             }
         };
         let names = if template { expr::template_names(&made) } else { expr::expression_names(&made) };
+        let counts = |name: &&str| !(own_variables.contains(*name) && expr::is_only_sliced(name, &made, template));
         let wrong = match names {
-            Ok(found) if found.iter().map(String::as_str).eq(want.iter().copied()) => {
+            Ok(found) if found.iter().map(String::as_str).filter(counts).eq(want.iter().copied().filter(counts)) => {
                 return placeless(made, &text, template);
             }
             Ok(_) => "the template sets a variable whose name a `let` has or uses".to_owned(),
@@ -210,9 +219,8 @@ fn written_into_template(template: &Spanned<String>, own: &BTreeSet<String>, nam
             first_statements.insert(format!("{{% set {} = {expression} %}}", one.name.value));
             continue;
         }
-        let hidden = one.needs.iter().filter(|need| own.contains(need.as_str()));
-        let second_names: BTreeMap<&str, String> =
-            hidden.map(|need| (need.as_str(), format!("outer_{file}_{need}"))).collect();
+        let hidden = one.unsliced_needs().filter(|&need| own.contains(need));
+        let second_names: BTreeMap<&str, String> = hidden.map(|need| (need, format!("outer_{file}_{need}"))).collect();
         first_statements.extend(second_names.iter().map(|(name, second)| format!("{{% set {second} = {name} %}}")));
         in_place.push(one.with_renamed(&second_names)?);
     }

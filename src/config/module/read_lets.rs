@@ -111,7 +111,7 @@ impl Scope {
     fn compiled(&self, mut one: WrittenLet) -> Let {
         let file = one.name.span.source;
         let others = one.used.iter().flatten().filter_map(|name| self.lets.get(file, name));
-        let needs_of_others: BTreeSet<&str> = others.flat_map(|other| &other.needs).map(String::as_str).collect();
+        let needs_of_others: BTreeSet<&str> = others.flat_map(Let::unsliced_needs).collect();
         one.rename_parameters(&needs_of_others);
         let WrittenLet { name, parameters, text, used, .. } = one;
         // The mistake in another `let` is reported there.
@@ -124,7 +124,10 @@ impl Scope {
         });
         let mut needs = expression.as_deref().and_then(|text| expr::expression_names(text).ok()).unwrap_or_default();
         needs.retain(|name| !parameters.contains(name));
-        Let { name, parameters, expression, needs, used: Cell::new(false) }
+        let is_sliced =
+            |need: &&String| expression.as_ref().is_some_and(|text| expr::is_only_sliced(need, text, false));
+        let sliced_needs = needs.iter().filter(is_sliced).cloned().collect();
+        Let { name, parameters, expression, needs, sliced_needs, used: Cell::new(false) }
     }
 
     /// Reports named expressions that are not used.

@@ -160,15 +160,16 @@ impl Scope {
     /// Reports syntax errors and unknown names. Returns the names that the text uses.
     fn check(&self, text: &Spanned<String>, place: &TextPlace<'_>, template: bool) -> Option<BTreeSet<String>> {
         let names = if template { expr::template_names } else { expr::expression_names };
-        let used = match names(&text.value) {
+        let mut used = match names(&text.value) {
             Ok(used) => used,
             Err(error) => {
                 let span = error.range.clone().map_or(text.span, |range| self.cx.place_in(text, &range));
                 let what = if template { "this template" } else { "this expression" };
                 let diag = Diag::at(Code::BadTemplate, span, format!("{what} has a syntax error"));
+                let rest = error.range.as_ref().and_then(|range| text.value.get(range.start..));
                 let help = if !template && text.trim_start().starts_with("{{") {
                     "an expression is no template: write it without `{{` and `}}`"
-                } else if error.message.contains("unexpected character") && text.contains(PASTED_CHARACTERS) {
+                } else if rest.is_some_and(|rest| rest.starts_with(PASTED_CHARACTERS)) {
                     "it has a no-break space or a curly quote, as pasted text often does; type a plain one"
                 } else {
                     "the syntax is that of minijinja (Jinja2); `esplan manual module-expressions` lists names, functions, filters"
@@ -177,6 +178,10 @@ impl Scope {
                 return None;
             }
         };
+        if template {
+            let own = expr::own_variables(text);
+            used.retain(|name| !(own.contains(name) && expr::is_only_sliced(name, text, true)));
+        }
         for name in used.iter().filter(|name| !place.known.contains(&name.as_str()) && !self.lets.has(place.file, name))
         {
             let is_of_another_file = self.lets.visibility.how_to_take(name).is_some();
@@ -237,7 +242,8 @@ impl Scope {
     pub(super) fn hidden_let(&self, name: &str, text: &str) -> Option<String> {
         let owner = *self.templates.get(name)?.get()?;
         let used = expr::template_names(text).ok()?;
-        expr::own_variables(text).into_iter().find(|own| used.contains(own) && self.lets.has(owner, own))
+        let is_used = |own: &str| used.contains(own) && !expr::is_only_sliced(own, text, true);
+        expr::own_variables(text).into_iter().find(|own| is_used(own) && self.lets.has(owner, own))
     }
 
     /// Whether the module's folder has a file. Reports a missing one.

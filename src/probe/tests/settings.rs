@@ -129,7 +129,7 @@ async fn a_write_that_depends_on_an_answer_is_worth_another_try() {
         span,
     }));
     assert!(!unrendered_write("SET {{ value.a.size }}", None).await.is_permanent);
-    assert!(!unrendered_write("SET {{ present.size }}", Some(queues.clone())).await.is_permanent);
+    assert!(!unrendered_write("SET {{ present.size[:1] }}", Some(queues.clone())).await.is_permanent);
     assert!(unrendered_write("SET {{ row.size }}", Some(queues)).await.is_permanent);
 }
 

@@ -162,10 +162,12 @@ fn the_variables_of_a_template_do_not_change_what_a_let_means() {
     let module = r#"module "names" {
         doc "A service."
         let own-name "host.name"
+        let digit "own_name[4:]"
         let "is-other(node)" "node.host != host.name"
         let ids "service.instances | map(attribute='ordinal') | list"
         files {
             "loop" on-change="nothing" content="{% for host in service.instances %}{{ own_name }}>{{ host.host }} {% endfor %}"
+            "slice" on-change="nothing" content="{% for host in [{'name': 'other'}] %}<{{ digit }}>{% endfor %}"
             "filter" on-change="nothing" content="{% set host = 1 %}{{ service.instances | where(is_other) | map(attribute='host') | join }}"
             "hidden" on-change="nothing" content="{{ ids | join }}/{% set ids = ids | reverse %}{{ ids | join }}"
         }
@@ -174,6 +176,7 @@ fn the_variables_of_a_template_do_not_change_what_a_let_means() {
     let case = r#"case "it" {
         roles { names on="node[1-2]"; }
         file "loop" { has "node1>node1 node1>node2"; }
+        file "slice" { has "<1>"; }
         file "filter" { has "node2"; lacks "node1"; }
         file "hidden" { has "12/21"; }
     }"#;
@@ -188,10 +191,12 @@ fn slices_render_as_in_released_modules() {
         let short "host.name[:4]"
         let "with-short(row)" "row.x ~ of_row"
         let of-row "row.y[:1]"
+        let "with-text(p)" "p ~ (text | default('none'))[:2]"
+        let all "[1] | each(with_text) | join"
         files {
             "loop" on-change="nothing" content="{% for host in [{'name': 'other'}] %}{{ short }}.{% endfor %}"
             "macro" on-change="nothing" content="{% macro m() %}{{ short }}.{% endmacro %}{% for host in [1] %}{{ m() }}{% endfor %}"
-            "call" on-change="nothing" content="{{ with_short({'x': 'a', 'y': 'bc'}) }}."
+            "call" on-change="nothing" content="{{ with_short({'x': 'a', 'y': 'bc'}) }}.{{ all }}."
             "branch" on-change="nothing" content="{% if true %}{% set z = 'abc' %}{% endif %}{{ z[:2] or unknown[:1] }}."
         }
         process { command "/bin/true"; }
@@ -200,7 +205,7 @@ fn slices_render_as_in_released_modules() {
         roles { names on="node1"; }
         file "loop" { has "othe."; }
         file "macro" { has "node."; }
-        file "call" { has "ab."; }
+        file "call" { has "ab.1no."; }
         file "branch" { has "ab."; }
     }"#;
     let did = esplan(with_module("names", module, case).path(), &["modules", "test", "names"]);

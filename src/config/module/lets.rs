@@ -34,7 +34,7 @@ pub(super) struct Let {
     pub(super) expression: Option<String>,
     /// The names that it needs in its context.
     pub(super) needs: BTreeSet<String>,
-    /// Those of them that stand only in sliced values; see [`expr::is_only_sliced`].
+    /// Those of them that it and the `let`s in it name only in sliced values; see [`expr::is_only_sliced`].
     pub(super) sliced_needs: BTreeSet<String>,
     pub(super) used: Cell<bool>,
 }

@@ -114,6 +114,9 @@ impl Scope {
         let needs_of_others: BTreeSet<&str> = others.flat_map(Let::unsliced_needs).collect();
         one.rename_parameters(&needs_of_others);
         let WrittenLet { name, parameters, text, used, .. } = one;
+        let is_unsliced = |name: &&String| !expr::is_only_sliced(name, &text, false);
+        let mut unsliced_needs: BTreeSet<String> = used.iter().flatten().filter(is_unsliced).cloned().collect();
+        unsliced_needs.extend(needs_of_others.iter().map(|&need| need.to_owned()));
         // The mistake in another `let` is reported there.
         let is_sound = |used: &BTreeSet<String>| used.iter().all(|name| !self.lets.is_broken(file, name));
         let expression = used.filter(is_sound).map(|used| {
@@ -124,9 +127,7 @@ impl Scope {
         });
         let mut needs = expression.as_deref().and_then(|text| expr::expression_names(text).ok()).unwrap_or_default();
         needs.retain(|name| !parameters.contains(name));
-        let is_sliced =
-            |need: &&String| expression.as_ref().is_some_and(|text| expr::is_only_sliced(need, text, false));
-        let sliced_needs = needs.iter().filter(is_sliced).cloned().collect();
+        let sliced_needs = &needs - &unsliced_needs;
         Let { name, parameters, expression, needs, sliced_needs, used: Cell::new(false) }
     }
 

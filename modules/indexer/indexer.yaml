@@ -1,6 +1,7 @@
 # {{ instance.name }}: written by es_cluster, edits by hand are drift.
 receivers:
   kafka:
+    brokers: {{ brokers.addresses }}
 {%- for name, value in kafka_connection | items %}
     {{ name }}: {{ value }}
 {%- endfor %}
@@ -38,19 +39,13 @@ receivers:
     metadata:
       refresh_interval: 1m
 exporters:
-  nop: {}
-{%- for node in own_nodes %}
+{%- for attempt in attempts %}
   opensearch/{{ loop.index }}:
-    # The queue only merges messages: the receiver waits until the index has their lines.
     sending_queue:
-      enabled: true
-      wait_for_result: true
-      block_on_overflow: true
-      num_consumers: {{ parallel_requests }}
+      num_consumers: {{ [parallel_requests // attempt.divisor, 1] | max }}
       batch:
-        sizer: items
-        min_size: {{ batch }}
-        flush_timeout: 100ms
+        {#- A usual line takes 600 bytes with its fields and its id. #}
+        min_size: {{ ([batch * 600, 2500000] | min) // attempt.divisor }}
 {%- endfor %}
 service:
   extensions: {{ index_extensions }}
@@ -59,8 +54,3 @@ service:
       receivers: [kafka]
       processors: [transform/document]
       exporters: [failover/index]
-    # Merging takes the lines out of a message, which the next node may need. Beside a second exporter the first gets a copy.
-{%- for node in own_nodes %}
-    logs/index-{{ loop.index }}:
-      exporters: [opensearch/{{ loop.index }}, nop]
-{%- endfor %}

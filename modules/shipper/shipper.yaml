@@ -9,26 +9,39 @@ extensions:
     directory: {{ dirs.data }}
     create_directory: true
     fsync: true
-{%- if all or transports %}
+{%- if all or transports or sends_reports %}
 receivers:
+{%- endif %}
+{%- if sends_reports %}
+  file_log/heartbeat.reports:
+{%- for name, value in from_handover('heartbeat.reports') | items %}
+    {{ name }}: {{ value }}
+{%- endfor %}
+    start_at: beginning
+    poll_interval: 1s
+    include_file_name: false
+    include_file_record_offset: true
+    attributes:
+      source: heartbeat
+    retry_on_failure: {{ retry }}
 {%- endif %}
 {%- for source in all %}
   {{ 'file_log/' ~ source.id }}:
+{%- if source.is_followed %}
+{%- for name, value in from_handover(source.id) | items %}
+    {{ name }}: {{ value }}
+{%- endfor %}
+{%- else %}
     include: {{ source.include }}
     {#- A file that several sources name belongs to the first one. #}
     exclude: {{ [compressed] + source.exclude + all[:loop.index0] | rejectattr('exclude') | map(attribute='include') | flatten }}
-    start_at: beginning
+{%- if source.ignore_older %}
+    exclude_older_than: {{ source.ignore_older }}ms
+{%- endif %}
     storage: file_storage
-    poll_interval: 500ms
-    max_concurrent_files: 64
-    max_log_size: 256KiB
-    max_log_size_behavior: split
     {#- After a power failure a file can be shorter than its position. By default nothing is read until it is as long again. #}
     on_truncate: read_new
-    preserve_leading_whitespaces: true
-    include_file_name: false
     include_file_path: true
-    include_file_record_offset: true
 {%- if source.entry %}
     multiline:
       line_start_pattern: {{ source.entry }}
@@ -37,10 +50,27 @@ receivers:
     {#- A program that buffers its output writes parts of lines. #}
     force_flush_period: 1m
 {%- endif %}
+{%- endif %}
+    start_at: beginning
+    poll_interval: 500ms
+    max_concurrent_files: 64
+    max_log_size: {{ source.longest }}
+    max_log_size_behavior: split
+    preserve_leading_whitespaces: true
+    include_file_name: false
+    include_file_record_offset: true
     attributes:
       source: {{ source.name }}
-{%- if source.is_json %}
+{%- if source.is_json or source.is_followed and source.entry %}
     operators:
+{%- endif %}
+{%- if source.is_followed and source.entry %}
+    - type: regex_replace
+      field: body
+      regex: '\x1e'
+      replace_with: "\n"
+{%- endif %}
+{%- if source.is_json %}
     - type: json_parser
       if: {{ has_fields }}
       parse_to: attributes.fields
@@ -126,9 +156,19 @@ processors:
         set(log.cache["file"], XXH3(Concat([resource.attributes["host.name"], log.cache["file"]], " ")))
         where log.cache["path"] != log.attributes["log.file.path"]
       - set(log.cache["path"], log.attributes["log.file.path"]) where log.cache["path"] != log.attributes["log.file.path"]
+      - set(log.attributes["file.offset"], log.attributes["log.file.record_offset"]) where log.attributes["file.shift"] == nil
+      - >-
+        set(log.attributes["file.offset"], log.attributes["log.file.record_offset"] + log.attributes["file.shift"])
+        where log.attributes["file.shift"] != nil
       {#- The index looks up and merges ids that are in order faster than random ones. #}
-      - set(log.attributes["uid"], Concat([log.cache["file"], log.attributes["log.file.record_offset"], XXH3(log.body.string)], "-"))
+      - set(log.attributes["uid"], Concat([log.cache["file"], log.attributes["file.offset"], XXH3(log.body.string)], "-"))
+      {#- An earlier file of this name may have had the same line at this offset. #}
+      - >-
+        set(log.attributes["uid"], Concat([log.attributes["uid"], log.attributes["file.salt"]], ""))
+        where log.time_unix_nano == 0 and log.attributes["file.salt"] != nil
       - delete_key(log.attributes, "log.file.record_offset")
+      - delete_key(log.attributes, "file.shift")
+      - delete_key(log.attributes, "file.salt")
 service:
   extensions: {{ ['file_storage'] + index_extensions }}
   pipelines:
@@ -138,6 +178,12 @@ service:
       processors: {{ ['transform/time/' ~ source.id] + processors }}
       exporters: {{ exporters }}
 {%- endfor %}
+{%- if sends_reports %}
+    logs/heartbeat.reports:
+      receivers: [file_log/heartbeat.reports]
+      processors: {{ processors }}
+      exporters: {{ exporters }}
+{%- endif %}
 {%- if heartbeat_receivers %}
     logs/heartbeat:
       receivers: {{ heartbeat_receivers }}

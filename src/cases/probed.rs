@@ -136,6 +136,7 @@ impl CaseProbes<'_> {
 
     pub(super) async fn status(&self, expected: &ExpectedText) -> Unmet {
         let mut lines = self.prober.status(&self.instance.service).await;
+        lines.extend(self.prober.preview(&self.instance.service).await);
         for ValueReading { name, value, text } in self.prober.status_values(&self.instance.service).await {
             lines.push(text);
             lines.extend(value.map(|value| format!("{name} = {value}")));

@@ -212,6 +212,7 @@ Exit codes: 0 the job succeeded, 1 it failed, 3 a host could not be observed, 4 
 Examples:
   esapply run delete --dry-run         show what the job would do
   esapply run ROLE/delete --yes        choose the role, and run without confirmation, for a scheduler
+  esapply run replay --since 2h        index the lines of the last two hours again
   esapply run delete --on node2        run the job on another host of its role";
 
 /// `esapply tool`.

@@ -4,7 +4,7 @@ use super::format::{PlainFormat, ReportFile};
 use crate::render::{DiffStyle, Format};
 use clap::{Args, ValueEnum};
 use std::path::PathBuf;
-use std::time::Duration;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 /// Flags of both programs.
 #[derive(Debug, Clone, Args)]
@@ -196,6 +196,16 @@ pub(super) fn rate(text: &str) -> Result<u64, String> {
 pub(super) fn duration(text: &str) -> Result<Duration, String> {
     let millis = crate::config::duration(text).ok_or_else(|| "expected a duration, e.g. 30s or 10m".to_owned())?;
     Ok(Duration::from_millis(millis))
+}
+
+/// A time, or a duration before now.
+pub(super) fn since(text: &str) -> Result<SystemTime, String> {
+    let time = duration(text).ok().map(ago).or_else(|| humantime::parse_rfc3339(text).ok());
+    time.ok_or_else(|| "expected a duration or a time in UTC, e.g. 10m, 2d, 2026-01-31T18:00:00Z".to_owned())
+}
+
+pub(super) fn ago(age: Duration) -> SystemTime {
+    SystemTime::now().checked_sub(age).unwrap_or(UNIX_EPOCH).max(UNIX_EPOCH)
 }
 
 impl From<DiffAmount> for DiffStyle {

@@ -4,7 +4,7 @@
 use super::claim::{claim, run_name};
 use super::error::CliError;
 use super::exit::Exit;
-use super::flags::{CommonFlags, duration};
+use super::flags::{CommonFlags, duration, since};
 use super::host_locks::{HostLocker, hosts_of};
 use super::job_choice::find;
 use super::job_rounds::JobRounds;
@@ -22,7 +22,7 @@ use crate::plan::{GateKind, StepId};
 use clap::Args;
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 use tokio::time::{Instant, sleep};
 
 /// Longest message of a host or service, in characters.
@@ -41,6 +41,9 @@ pub struct JobFlags {
     /// Run it on this host of its role; by default on the first one.
     #[arg(long, value_name = "HOST")]
     pub on: Option<String>,
+    /// For a job such as replay: begin this long ago or at this time, e.g. 2h, 2026-01-31T18:00:00Z.
+    #[arg(long, value_name = "WHEN", value_parser = since)]
+    pub since: Option<SystemTime>,
     /// Only show what the job would do.
     #[arg(long)]
     pub dry_run: bool,
@@ -59,6 +62,7 @@ pub(crate) async fn run(common: &CommonFlags, flags: &JobFlags, terminal: &Termi
     if flags.dry_run && job.dry_run.is_empty() && job.repeats.is_none() {
         return Err(CliError::new(format!("{job} can't show what it would do: its module has no `dry-run` for it")));
     }
+    check_since(job, flags.since)?;
     if !flags.dry_run && !flags.yes {
         confirm(job, terminal)?;
     }
@@ -77,6 +81,18 @@ pub(crate) async fn run(common: &CommonFlags, flags: &JobFlags, terminal: &Termi
     }
     listener.abort();
     result
+}
+
+fn check_since(job: &DesiredJob, since: Option<SystemTime>) -> Result<(), CliError> {
+    let (message, help) = match since {
+        None if job.needs_since => (format!("{job} needs a time"), "add --since 2h, or --since 2026-01-31T18:00:00Z"),
+        Some(_) if !job.needs_since => (format!("{job} takes no time"), "remove --since"),
+        Some(time) if time > SystemTime::now() => {
+            (format!("--since {} is in the future", humantime::format_rfc3339_seconds(time)), "write the time in UTC")
+        }
+        _ => return Ok(()),
+    };
+    Err(CliError::with_help(message, help))
 }
 
 fn confirm(job: &DesiredJob, terminal: &Terminal) -> Result<(), CliError> {
@@ -204,7 +220,7 @@ impl JobRun<'_> {
             return self.outcome(ended, still_locked(), terminal);
         };
         let services = self.connections.services();
-        let rounds = JobRounds { services: &*services, service, setting, terminal };
+        let rounds = JobRounds { services: &*services, service, setting, since: self.flags.since, terminal };
         let ended = if self.flags.dry_run {
             rounds.show().await
         } else if self.job.has_one_round {

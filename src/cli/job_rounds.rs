@@ -5,7 +5,7 @@ use crate::host::Services;
 use crate::inventory::printable;
 use crate::model::{Name, ServiceName};
 use serde_json::Value;
-use std::time::Duration;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use tokio::time::{Instant, sleep};
 
 /// The pause between two rounds, and the least time between two lines of progress.
@@ -24,6 +24,7 @@ pub(super) struct JobRounds<'a> {
     pub(super) services: &'a dyn Services,
     pub(super) service: &'a ServiceName,
     pub(super) setting: &'a Name,
+    pub(super) since: Option<SystemTime>,
     pub(super) terminal: &'a Terminal,
 }
 
@@ -90,7 +91,14 @@ impl JobRounds<'_> {
     }
 
     async fn left(&self) -> Result<Vec<Value>, String> {
-        match self.services.read_setting(self.service, self.setting).await? {
+        let read = match self.since {
+            Some(since) => {
+                let seconds = since.duration_since(UNIX_EPOCH).unwrap_or_default().as_secs();
+                self.services.read_setting_since(self.service, self.setting, seconds.saturating_mul(1000))
+            }
+            None => self.services.read_setting(self.service, self.setting),
+        };
+        match read.await? {
             Value::Array(left) if left.iter().all(|item| line_of(item).is_some()) => Ok(left),
             _ => Err(format!("the setting `{}` must read as a list of texts, or of maps with a `name`", self.setting)),
         }

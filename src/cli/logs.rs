@@ -2,7 +2,7 @@
 
 use super::error::CliError;
 use super::exit::Exit;
-use super::flags::{CommonFlags, duration};
+use super::flags::{CommonFlags, ago, since};
 use super::log_merge::{LogEvent, LogMerge};
 use super::terminal::Terminal;
 use super::world::LiveConnections;
@@ -49,15 +49,6 @@ pub struct LogsFlags {
     /// Only errors, with their stack traces.
     #[arg(long)]
     pub errors: bool,
-}
-
-fn since(text: &str) -> Result<SystemTime, String> {
-    let time = duration(text).ok().map(ago).or_else(|| humantime::parse_rfc3339(text).ok());
-    time.ok_or_else(|| "expected a duration or a time in UTC, e.g. 10m, 2d, 2026-01-31T18:00:00Z".to_owned())
-}
-
-fn ago(age: Duration) -> SystemTime {
-    SystemTime::now().checked_sub(age).unwrap_or(UNIX_EPOCH).max(UNIX_EPOCH)
 }
 
 /// Prints the wanted entries of all hosts that can be read.

@@ -2,6 +2,7 @@
 
 use super::context;
 use super::declaration::Declaration;
+use super::free;
 use super::paths::{self, Folders};
 use super::render::Renderer;
 use super::software::{ModuleSoftware, SoftwareUse};
@@ -200,10 +201,14 @@ impl RoleCommon {
 impl InstanceDraft<'_> {
     /// `host`, `instance` and `tls` in templates. Ordinal, tier and `tls` are as far as they are evaluated.
     pub(super) fn own_names(&self) -> Vec<(String, SharedValue)> {
-        let instance = json!({
+        let mut instance = json!({
             "name": self.id.to_string(), "role": self.id.role.as_str(), "label": self.role.label,
             "ordinal": self.ordinal, "tier": self.tier,
         });
+        let config = free::flat(self.role, &self.id.host);
+        if !config.is_empty() {
+            instance["config_keys"] = config.keys().cloned().collect();
+        }
         let names =
             [("host".to_owned(), self.about_host.clone()), ("instance".to_owned(), SharedValue::new(&instance))];
         names.into_iter().chain(self.tls.as_ref().map(|tls| (TLS.to_owned(), tls.value.clone()))).collect()

@@ -7,6 +7,7 @@ use super::render::{Renderer, inside};
 use crate::diag::{Code, Diag, Spanned};
 use crate::model::{Escape, FileFormat, FreeEntry, FreeFormat, HostName, Name, Role, SecretRef, Template, Value};
 use indexmap::IndexMap;
+use serde_json::{Map, Value as Json, json};
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
@@ -24,6 +25,32 @@ pub(super) fn of<'a>(role: &'a Role, host: &HostName) -> Vec<&'a FreeEntry> {
     // A stable sort: repeated directives keep their order.
     entries.sort_by(|a, b| a.key.value.cmp(&b.key.value));
     entries
+}
+
+/// The same as texts, by their names with dots.
+pub(super) fn flat(role: &Role, host: &HostName) -> Map<String, Json> {
+    let mut settings = Map::new();
+    for entry in of(role, host) {
+        add_flat(&mut settings, entry.key.value.clone(), &entry.value);
+    }
+    settings
+}
+
+fn add_flat(settings: &mut Map<String, Json>, key: String, value: &Value) {
+    match value {
+        Value::Map(values) => values.iter().for_each(|(name, one)| add_flat(settings, format!("{key}.{name}"), one)),
+        _ => _ = settings.insert(key, as_text(value).into()),
+    }
+}
+
+fn as_text(value: &Value) -> String {
+    match value {
+        Value::Null => String::new(),
+        Value::Text(text) => text.clone(),
+        Value::Secret(secret) => format!("<secret {}>", secret.0),
+        Value::List(values) => values.iter().map(as_text).collect::<Vec<_>>().join(","),
+        _ => json!(value).to_string(),
+    }
 }
 
 /// Adds the module's own settings that the entries do not set.

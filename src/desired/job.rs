@@ -10,6 +10,7 @@ use std::time::Duration;
 
 /// A command that `esapply run` or a schedule runs.
 #[derive(Debug, Clone)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent properties of the module's job")]
 pub struct DesiredJob {
     /// Its name in the module.
     pub name: Name,
@@ -27,6 +28,8 @@ pub struct DesiredJob {
     pub repeats: Option<(ServiceName, Name)>,
     /// That setting is written only once.
     pub has_one_round: bool,
+    /// That setting is read for the time of `--since`.
+    pub needs_since: bool,
     /// The command for `--dry-run`; empty if there is none.
     pub dry_run: Vec<String>,
     /// Its whole environment.

@@ -113,6 +113,7 @@ fn job(
         run_as: draft.role.run_as_on(&draft.id.host).cloned(),
         doc: spec.doc.clone(),
         command,
+        needs_since: repeats.is_some() && spec.repeat.as_ref().is_some_and(|repeat| repeat.since),
         repeats,
         has_one_round: spec.repeat.as_ref().is_some_and(|repeat| repeat.once),
         dry_run,

@@ -31,6 +31,8 @@ pub(super) struct Neighbours {
     places: BTreeMap<InstanceId, usize>,
     /// Instances by module, in snake case.
     modules: BTreeMap<String, SharedValue>,
+    /// The entry `neighbours` of `service`: the same, with the instances that serve no clients.
+    all_instances: SharedValue,
     services: BTreeMap<ServiceName, ServiceValues>,
     providers: Providers,
     /// The name `monitored`, if a role collects metrics.
@@ -60,6 +62,7 @@ impl Neighbours {
         let mut providers = Providers::default();
         let mut places = BTreeMap::new();
         let mut modules: BTreeMap<String, Vec<SharedValue>> = BTreeMap::new();
+        let mut all_instances = modules.clone();
         let mut services: BTreeMap<ServiceName, ServiceMembers> = BTreeMap::new();
         let uses = declaration.modules.values().flat_map(|module| &module.uses);
         let used: BTreeSet<&ModuleName> = uses.flat_map(|used| &used.modules).map(|module| &module.value).collect();
@@ -82,6 +85,7 @@ impl Neighbours {
             let entry = entry(draft, exports);
             let of_module = modules.entry(snake(draft.module.name.as_str())).or_default();
             of_module.extend(serves_clients(draft).then(|| entry.clone()));
+            all_instances.entry(snake(draft.module.name.as_str())).or_default().push(entry.clone());
             let members = services.entry(draft.role.service.clone()).or_default();
             places.insert(draft.id.clone(), members.all.len());
             members.add(draft, entry);
@@ -96,8 +100,10 @@ impl Neighbours {
             (name, values)
         });
         let (monitored, metrics_ports) = monitored(declaration, drafts, exporter).unzip();
+        let all_instances = all_instances.into_iter().map(|(name, entries)| (name, SharedValue::list(entries)));
         Self {
             places,
+            all_instances: SharedValue::map([("neighbours".to_owned(), SharedValue::map(all_instances))]),
             modules: modules.into_iter().map(|(name, entries)| (name, SharedValue::list(entries))).collect(),
             services: services.collect(),
             providers,
@@ -144,8 +150,11 @@ impl Neighbours {
         let with_instances = self.modules.iter().map(|(name, instances)| (name.clone(), instances.clone()));
         let without = named.iter().filter(|name| !self.modules.contains_key(*name));
         let services = with_instances.chain(without.map(|name| (name.clone(), self.none.clone())));
-        let service = self.services.get(service).map_or(&self.none, |values| &values.service);
-        let names = [("service".to_owned(), service.clone()), ("services".to_owned(), SharedValue::map(services))];
+        let service = self.services.get(service).map_or_else(
+            || self.none.clone(),
+            |values| SharedValue::merged([values.service.clone(), self.all_instances.clone()]),
+        );
+        let names = [("service".to_owned(), service), ("services".to_owned(), SharedValue::map(services))];
         match self.monitored.as_ref().filter(|_| module.collects_metrics.is_some()) {
             Some(monitored) => Context::of(names).and(monitored),
             None => Context::of(names),

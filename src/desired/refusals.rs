@@ -5,8 +5,8 @@ use super::free;
 use super::render::Renderer;
 use crate::diag::{Code, Diag, Span};
 use crate::expr::{Context, ExprError, Memo, SharedValue, Watched};
-use crate::model::{InstanceId, Name, ObjectionRule, PROCESS_USER, ServiceName, Template, Value};
-use serde_json::{Map, Value as Json, json};
+use crate::model::{InstanceId, Name, ObjectionRule, PROCESS_USER, ServiceName, Template};
+use serde_json::json;
 use std::cell::LazyCell;
 use std::collections::BTreeMap;
 
@@ -124,28 +124,7 @@ impl FreeConfigs {
 }
 
 fn flat_config(draft: &InstanceDraft<'_>) -> SharedValue {
-    let mut settings = Map::new();
-    for entry in free::of(draft.role, &draft.id.host) {
-        add_flat(&mut settings, entry.key.value.clone(), &entry.value);
-    }
-    SharedValue::new(&settings.into())
-}
-
-fn add_flat(settings: &mut Map<String, Json>, key: String, value: &Value) {
-    match value {
-        Value::Map(values) => values.iter().for_each(|(name, one)| add_flat(settings, format!("{key}.{name}"), one)),
-        _ => _ = settings.insert(key, as_text(value).into()),
-    }
-}
-
-fn as_text(value: &Value) -> String {
-    match value {
-        Value::Null => String::new(),
-        Value::Text(text) => text.clone(),
-        Value::Secret(secret) => format!("<secret {}>", secret.0),
-        Value::List(values) => values.iter().map(as_text).collect::<Vec<_>>().join(","),
-        _ => json!(value).to_string(),
-    }
+    SharedValue::new(&free::flat(draft.role, &draft.id.host).into())
 }
 
 /// Evaluates the named rules for the instances with a common [`super::draft::RoleCommon`].

@@ -269,6 +269,10 @@ impl Services for MaskedServices {
         self.services.read_setting(service, setting).await.map_err(|why| self.masker.masked(why))
     }
 
+    async fn read_setting_since(&self, service: &ServiceName, setting: &Name, since: u64) -> Result<Value, String> {
+        self.services.read_setting_since(service, setting, since).await.map_err(|why| self.masker.masked(why))
+    }
+
     async fn write_setting(&self, service: &ServiceName, setting: &Name, value: &Value) -> Result<(), WriteError> {
         let written = self.services.write_setting(service, setting, value).await;
         written.map_err(|error| WriteError { why: self.masker.masked(error.why), ..error })
@@ -311,6 +315,10 @@ impl Services for MaskedServices {
     async fn status(&self, service: &ServiceName) -> Vec<String> {
         let lines = self.services.status(service).await;
         lines.into_iter().map(|line| self.masker.masked(line)).collect()
+    }
+
+    async fn preview(&self, service: &ServiceName) -> Vec<String> {
+        self.services.preview(service).await.into_iter().map(|line| self.masker.masked(line)).collect()
     }
 
     async fn status_values(&self, service: &ServiceName) -> Vec<ValueReading> {

@@ -241,6 +241,15 @@ pub trait Services: Send + Sync {
     fn switched(&self, instance: &InstanceId, to: Digest);
     /// Reads a setting of the module from the first member that answers.
     async fn read_setting(&self, service: &ServiceName, setting: &Name) -> Result<serde_json::Value, String>;
+    /// The same for a job that is about the time from `since` on, in milliseconds since 1970.
+    async fn read_setting_since(
+        &self,
+        service: &ServiceName,
+        setting: &Name,
+        _since: u64,
+    ) -> Result<serde_json::Value, String> {
+        self.read_setting(service, setting).await
+    }
     /// Writes a setting of the module.
     async fn write_setting(
         &self,
@@ -269,6 +278,10 @@ pub trait Services: Send + Sync {
     fn heartbeats(&self) -> Option<&dyn Heartbeats>;
     /// Lines for `esplan status`.
     async fn status(&self, service: &ServiceName) -> Vec<String>;
+    /// The lines of the module's `preview`.
+    async fn preview(&self, _service: &ServiceName) -> Vec<String> {
+        Vec::new()
+    }
     /// The named values for `esplan status`.
     async fn status_values(&self, service: &ServiceName) -> Vec<ValueReading>;
     /// Makes, extends or ends a silence. Returns its id; `None` if it has ended, or if the module's rule makes none.

@@ -49,8 +49,9 @@ pub fn difference(declared: &Instance, file: &DesiredFile, observed: &InstanceOb
 /// Whether a changed setting can wait for the next start: it has addresses that the process only needs then, or more of
 /// those that it uses.
 fn waits_for_next_start(declared: &Instance, path: &str, change: &SettingChange) -> bool {
-    let of_file = declared.module.free_config.as_ref().filter(|free| free.file == path);
-    let seeds = of_file.and_then(|free| free.seeds.iter().find(|seeds| seeds.keys.contains(&change.name)));
+    let Some(config) = &declared.module.free_config else { return false };
+    let mut in_file = config.seeds.iter().filter(|seeds| seeds.file.as_ref().unwrap_or(&config.file) == path);
+    let seeds = in_file.find(|seeds| seeds.keys.contains(&change.name));
     let (Some(seeds), Some(from), Some(to)) = (seeds, &change.from, &change.to) else { return false };
     !seeds.also_later || keeps_addresses(from, to)
 }

@@ -22,6 +22,9 @@ pub struct ServiceObservation {
     pub faults: BTreeMap<Name, Result<String, String>>,
     /// Lines for `esplan status`.
     pub lines: Vec<String>,
+    /// The lines of its module's `preview`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub preview: Vec<String>,
     /// Results of the rules of `safe-to-stop`, by instance and rule, for instances that a plan would stop.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub safe: BTreeMap<InstanceId, BTreeMap<Name, Verdict>>,

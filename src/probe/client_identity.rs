@@ -45,6 +45,6 @@ pub(super) async fn client_identity(
 
 /// The text of a file on a host; `None` if it can't be read.
 async fn read_secret(dial: &dyn Dial, host: &HostName, path: String) -> Result<Option<Hidden>, ProbeError> {
-    let printed = dial.exec(host, ProgramUser::LOGIN, &["cat".to_owned(), path], READING).await?;
+    let printed = dial.exec(host, ProgramUser::LOGIN, &["cat".to_owned(), path], None, READING).await?;
     Ok((printed.code == Some(0)).then(|| Hidden::new(&String::from_utf8_lossy(&printed.stdout))))
 }

@@ -5,7 +5,7 @@ use super::sources::hide_secrets;
 use crate::desired::{DesiredService, Instance, Platform};
 use crate::host::{Question, Services};
 use crate::inventory::{HostObservation, Observation, ProcessObservation, ServiceObservation, Verdict};
-use crate::model::{HostName, InstanceId, LiveSetting, Name, OverrideSource, ServiceName, Version};
+use crate::model::{HostName, InstanceId, LiveSetting, Name, OverrideSource, ProbeKind, ServiceName, Version};
 use crate::plan::GateKind;
 use futures::future::join_all;
 use std::collections::{BTreeMap, BTreeSet};
@@ -22,7 +22,8 @@ const PER_INSTANCE: Duration = Duration::from_millis(250);
 const LONGEST: Duration = Duration::from_secs(30);
 
 /// Probes every service that runs: `ready` of each running instance, `healthy` with those as its members, the settings
-/// that `settled`, `live` and `overrides` name, and the lines for `status`. A service that runs nowhere is not probed.
+/// that `settled`, `live` and `overrides` name, and the lines for `status`. A service that runs nowhere gets only the
+/// probes that need no instance.
 pub async fn observe_services(
     platform: &Platform,
     hosts: &BTreeMap<HostName, Observation<HostObservation>>,
@@ -60,11 +61,9 @@ async fn observe_each(
     let questioning = &Questioning::new(services, within);
     let looks = platform.services.values().map(|service| async move {
         let members = running(platform, service, hosts);
-        if members.is_empty() {
-            return (service.name.clone(), ServiceObservation::default());
-        }
         let look = ServiceLook { platform, service, hosts, questioning };
         let observed = match failures {
+            _ if members.is_empty() => look.before_start().await,
             Failures::MayPass => look.observe(members).await,
             Failures::Last => look.look(members).await,
         };
@@ -183,8 +182,15 @@ impl ServiceLook<'_> {
             (setting.clone(), value)
         }));
         let lines = self.questioning.until(|services| services.status(name), |_| true);
-        let (ready, healthy, settings, own, lines, faults) =
-            tokio::join!(ready, self.questioning.ask(&healthy), settings, own, lines, self.faults());
+        let (ready, healthy, settings, own, lines, faults, preview) = tokio::join!(
+            ready,
+            self.questioning.ask(&healthy),
+            settings,
+            own,
+            lines,
+            self.faults(|_| true),
+            self.preview(|_| true)
+        );
         let mut own_by_instance: BTreeMap<InstanceId, BTreeMap<Name, _>> = BTreeMap::new();
         for (id, setting, value) in own {
             own_by_instance.entry(id).or_default().insert(setting, value);
@@ -195,6 +201,7 @@ impl ServiceLook<'_> {
             healthy: Some(healthy),
             settings: settings.into_iter().collect(),
             faults,
+            preview,
             lines: lines.unwrap_or_else(|late| vec![late]),
             ..ServiceObservation::default()
         };
@@ -202,8 +209,27 @@ impl ServiceLook<'_> {
         observed
     }
 
-    async fn faults(&self) -> BTreeMap<Name, Result<String, String>> {
-        let found = self.service.module.faults.iter().map(|rule| async move {
+    async fn before_start(&self) -> ServiceObservation {
+        let is_observed = |id: &InstanceId| self.hosts.get(&id.host).and_then(Observation::seen).is_some();
+        if !self.service.instances.iter().any(is_observed) {
+            return ServiceObservation::default();
+        }
+        let can_be_sent = ProbeKind::needs_no_instance;
+        let (faults, preview) = tokio::join!(self.faults(can_be_sent), self.preview(can_be_sent));
+        ServiceObservation { faults, preview, ..ServiceObservation::default() }
+    }
+
+    async fn preview(&self, can_be_sent: fn(&ProbeKind) -> bool) -> Vec<String> {
+        if !self.service.module.preview.as_ref().is_some_and(|preview| can_be_sent(&preview.probe.kind)) {
+            return Vec::new();
+        }
+        let lines = self.questioning.until(|services| services.preview(&self.service.name), |_| true).await;
+        lines.unwrap_or_else(|late| vec![format!("the preview can't be read: {late}")])
+    }
+
+    async fn faults(&self, can_be_sent: fn(&ProbeKind) -> bool) -> BTreeMap<Name, Result<String, String>> {
+        let rules = self.service.module.faults.iter().filter(|rule| can_be_sent(&rule.find.probe.kind));
+        let found = rules.map(|rule| async move {
             let late = |late| Err(format!("the fault `{}` can't be read: {late}", rule.name));
             let read = self.questioning.until(|services| services.fault(&self.service.name, &rule.name), Result::is_ok);
             let says = read.await.unwrap_or_else(late);

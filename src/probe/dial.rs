@@ -17,6 +17,7 @@ pub trait Dial: Send + Sync {
         host: &HostName,
         user: ProgramUser<'_>,
         words: &[String],
+        input: Option<&str>,
         limits: ExecLimits,
     ) -> Result<ExecAnswer, DialError>;
 }

@@ -109,14 +109,14 @@ async fn exec(
     parse: Parse,
     within: Duration,
 ) -> Result<Answer, ProbeError> {
-    let ProbeRequest::Exec { words } = request else {
+    let ProbeRequest::Exec { words, input } = request else {
         return Err(ProbeError::Request("the probe has no port".to_owned()));
     };
     let limits = ExecLimits { within, output: MAX_PRINTED };
     let generation = format!("{}/current", target.instance.conf_dir);
     let declared = target.host.account(target.instance.run_as.as_ref());
     let user = ProgramUser { generation: &generation, declared: &declared };
-    let printed = dial.exec(&target.host.name, user, words, limits).await?;
+    let printed = dial.exec(&target.host.name, user, words, input.as_deref(), limits).await?;
     let stderr = String::from_utf8_lossy(&printed.stderr).into_owned();
     let answer = Answer { status: Some(printed.code.map_or(-1, i64::from)), stderr, ..Answer::default() };
     Ok(answer.read(&printed.stdout, parse, false))

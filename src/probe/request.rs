@@ -11,6 +11,7 @@ use crate::model::{Hidden, HttpMethod, MetadataProbe, Probe, ProbeKind, Template
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use std::fmt;
+use std::sync::Arc;
 
 /// What is sent to an instance.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -27,6 +28,7 @@ pub(super) enum ProbeRequest {
     },
     Exec {
         words: Vec<String>,
+        input: Option<Arc<str>>,
     },
     Kafka {
         port: u16,
@@ -60,7 +62,10 @@ impl ProbeRequest {
             ProbeKind::Tcp { send } => {
                 Self::Tcp { port: port(probe, target)?, line: send.as_ref().map(visible).transpose()? }
             }
-            ProbeKind::Exec { command } => Self::Exec { words: command.iter().map(visible).collect::<Result<_, _>>()? },
+            ProbeKind::Exec { command, input } => Self::Exec {
+                words: command.iter().map(visible).collect::<Result<_, _>>()?,
+                input: input.as_ref().map(|path| declared_text(target, path)).transpose()?,
+            },
             ProbeKind::Kafka(wanted) => {
                 let broker = match &wanted.broker {
                     None => None,
@@ -82,6 +87,7 @@ impl ProbeRequest {
                 let task = task.or(groups(wanted, render)?.map(kafka::BrokerTask::Groups));
                 let task = task.or(declared(wanted.stalled.as_ref(), render)?.map(kafka::BrokerTask::Stalled));
                 let task = task.or(declared(wanted.set_aside.as_ref(), render)?.map(kafka::BrokerTask::SetAside));
+                let task = task.or(declared(wanted.rewind.as_ref(), render)?.map(kafka::BrokerTask::Rewind));
                 let (apis, spare, quorum, change) = (wanted.apis, wanted.spare, wanted.quorum, wanted.change);
                 let partitions = spare || readers.may_read("partitions");
                 Self::Kafka {
@@ -124,7 +130,7 @@ impl ProbeRequest {
                 format!("{} {} {}", method_word(http.method), http.path, http.body.as_ref().map_or("", Hidden::expose))
             }
             Self::Tcp { line, .. } => line.clone().unwrap_or_default(),
-            Self::Exec { words } => words.join(" "),
+            Self::Exec { words, .. } => words.join(" "),
             Self::Kafka { extras, .. } => {
                 let changes = extras.broker.iter().flat_map(|broker| &broker.changes);
                 let changes = changes.map(|(name, value)| format!("{name}={}", value.as_deref().unwrap_or("null")));
@@ -150,6 +156,13 @@ impl ProbeRequest {
 }
 
 /// A few words for messages.
+/// The text of one of the instance's files.
+fn declared_text(target: ProbedInstance<'_>, path: &str) -> Result<Arc<str>, ProbeError> {
+    let file = target.instance.files.iter().find(|file| file.path() == path && !file.secret);
+    let missing = || ProbeError::Request(format!("`input`: the instance has no file `{path}` without a secret"));
+    file.map(|file| Arc::clone(&file.content)).ok_or_else(missing)
+}
+
 impl fmt::Display for ProbeRequest {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -158,7 +171,7 @@ impl fmt::Display for ProbeRequest {
             }
             Self::Tcp { port, line: Some(line) } => write!(f, "`{}` on port {port}", printable(line, 60)),
             Self::Tcp { port, line: None } => write!(f, "port {port}"),
-            Self::Exec { words } => write!(f, "`{}`", printable(&words.join(" "), 120)),
+            Self::Exec { words, .. } => write!(f, "`{}`", printable(&words.join(" "), 120)),
             Self::Kafka { port, extras } if let Some(task) = &extras.task => write!(f, "{task} on port {port}"),
             Self::Kafka { port, extras } => match (&extras.broker, &extras.topics) {
                 (Some(broker), _) if !broker.changes.is_empty() => {

@@ -7,13 +7,13 @@ use super::judge;
 use super::running::RunningInstances;
 use super::scope::ProbeScope;
 use super::source::ProbeSource;
-use super::values::{ERROR, ask, ask_for_rule, own_setting, question, read, status_line, write};
+use super::stop_rules::stop_rule_about;
+use super::values::{ERROR, ask, ask_for_rule, own_setting, question, read, write};
 use crate::desired::{DesiredService, Instance, Platform};
 use crate::host::{AwaitedWork, Heartbeats, HookTime, Question, Services, SilenceRequest, WorkLeft, WriteError};
 use crate::inventory::{ValueReading, Verdict, printable};
 use crate::model::{
-    Digest, FaultRule, Gate, Hook, InstanceId, KnownFault, Name, SafetyRule, ServiceGate, ServiceName, ServiceSetting,
-    StatusLine, Version,
+    Digest, FaultRule, Gate, Hook, InstanceId, KnownFault, Name, ServiceGate, ServiceName, ServiceSetting, Version,
 };
 use crate::plan::GateKind;
 use async_trait::async_trait;
@@ -72,7 +72,7 @@ impl Prober {
     }
 
     /// Instances with the ports that they listen on now, by name.
-    fn instances_now<'a>(&'a self, ids: impl IntoIterator<Item = &'a InstanceId>) -> Vec<&'a Instance> {
+    pub(super) fn instances_now<'a>(&'a self, ids: impl IntoIterator<Item = &'a InstanceId>) -> Vec<&'a Instance> {
         let mut list: Vec<_> = ids.into_iter().filter_map(|id| self.instance_now(id)).collect();
         list.sort_by(|a, b| a.id.cmp(&b.id));
         list.dedup_by(|a, b| a.id == b.id);
@@ -310,6 +310,12 @@ impl Services for Prober {
         read(setting, &scope).await
     }
 
+    async fn read_setting_since(&self, service: &ServiceName, setting: &Name, since: u64) -> Result<Value, String> {
+        let (setting, mut scope) = self.setting(service, setting)?;
+        scope.names.insert("value".to_owned(), since.into());
+        read(setting, &scope).await
+    }
+
     async fn write_setting(&self, service: &ServiceName, setting: &Name, value: &Value) -> Result<(), WriteError> {
         let (setting, scope) = self.setting(service, setting)?;
         write(setting, scope, value).await
@@ -368,11 +374,11 @@ impl Services for Prober {
     }
 
     async fn status(&self, service: &ServiceName) -> Vec<String> {
-        let Ok(service) = self.service(service) else { return Vec::new() };
-        let scope = self.scope(self.instances_now(&service.instances), None);
-        let is_shown = |line: &&StatusLine| scope.members.is_empty() || scope.has_member_for(&line.probe);
-        let lines = service.module.status.iter().filter(is_shown).map(|line| status_line(&scope, line));
-        futures::future::join_all(lines).await.into_iter().filter(|line| !line.is_empty()).collect()
+        self.read_status_lines(service).await
+    }
+
+    async fn preview(&self, service: &ServiceName) -> Vec<String> {
+        self.read_preview(service).await
     }
 
     async fn status_values(&self, service: &ServiceName) -> Vec<ValueReading> {
@@ -382,15 +388,4 @@ impl Services for Prober {
     async fn silence(&self, request: &SilenceRequest) -> Result<Option<String>, String> {
         self.send_silence(request).await
     }
-}
-
-/// A rule of `safe-to-stop` or of `drain`; `None` if it is not about this instance.
-fn stop_rule_about<'a>(instance: &'a Instance, name: &Name) -> Result<Option<&'a SafetyRule>, String> {
-    let module = &instance.module;
-    let mut rules = module.safe_to_stop.iter().chain(module.drain.iter().flat_map(|drain| &drain.rules));
-    let rule = rules.find(|rule| rule.name == *name);
-    let rule = rule.ok_or_else(|| format!("module {} has no rule `{name}`", module.name.value))?;
-    let applies = rule.when.as_ref().map_or(Ok(true), |when| instance.context.eval_bool(&when.0));
-    let applies = applies.map_err(|error| format!("`when` of the rule `{name}`: {error}"))?;
-    Ok((applies && instance.is_probed_by(&rule.probe)).then_some(rule))
 }

@@ -1,16 +1,35 @@
-//! Reads the named values of a module's `status`.
+//! Reads the lines, the preview and the named values of a module's `status`.
 
 use super::scope::ProbeScope;
 use super::services::Prober;
-use super::values::ask;
+use super::values::{STATUS_LINE, ask, status_line};
 use crate::desired::Instance;
-use crate::inventory::ValueReading;
-use crate::model::{ServiceName, StatusValue};
+use crate::inventory::{ValueReading, printable};
+use crate::model::{ServiceName, StatusLine, StatusValue};
 use futures::future::join_all;
 use serde_json::json;
 
 impl Prober {
-    /// Those that apply to the service.
+    pub(super) async fn read_status_lines(&self, service: &ServiceName) -> Vec<String> {
+        let Ok(service) = self.service(service) else { return Vec::new() };
+        let scope = self.scope(self.instances_now(&service.instances), None);
+        let is_shown = |line: &&StatusLine| scope.members.is_empty() || scope.has_member_for(&line.probe);
+        let lines = service.module.status.iter().filter(is_shown).map(|line| status_line(&scope, line));
+        join_all(lines).await.into_iter().filter(|line| !line.is_empty()).collect()
+    }
+
+    pub(super) async fn read_preview(&self, service: &ServiceName) -> Vec<String> {
+        let Ok(service) = self.service(service) else { return Vec::new() };
+        let scope = self.scope(self.instances_now(&service.instances), None);
+        let preview = service.module.preview.as_ref().filter(|preview| scope.has_member_for(&preview.probe));
+        let Some(preview) = preview else { return Vec::new() };
+        let texts = |value| serde_json::from_value(value).map_err(|_| "its value is no list of texts".to_owned());
+        let lines: Result<Vec<String>, String> = ask(preview, &scope).await.and_then(texts);
+        let lines = lines.unwrap_or_else(|why| vec![format!("the preview can't be read: {why}")]);
+        lines.iter().map(|line| printable(line, STATUS_LINE)).collect()
+    }
+
+    /// The values that apply to the service.
     pub(super) async fn read_status_values(&self, service: &ServiceName) -> Vec<ValueReading> {
         let Ok(service) = self.service(service) else { return Vec::new() };
         let scope = self.scope(self.members(service, false), None);

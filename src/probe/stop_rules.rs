@@ -4,7 +4,7 @@ use super::questioning::Questioning;
 use crate::desired::{Instance, Platform};
 use crate::host::{Question, Services};
 use crate::inventory::{Inventory, Observation, ProcessObservation, Verdict};
-use crate::model::{InstanceId, SafetyRule};
+use crate::model::{InstanceId, Name, SafetyRule};
 use crate::plan::PhaseRule;
 use futures::future::join_all;
 use std::collections::BTreeSet;
@@ -91,4 +91,15 @@ pub fn running_with_stop_rules(platform: &Platform, inventory: &Inventory) -> BT
     let all = platform.declared.values().chain(platform.removed.values());
     let with_rules = all.filter(|one| !rules(platform, one).is_empty());
     with_rules.map(|one| &one.id).filter(|id| runs(id)).cloned().collect()
+}
+
+/// A rule of `safe-to-stop` or of `drain`; `None` if it is not about this instance.
+pub(super) fn stop_rule_about<'a>(instance: &'a Instance, name: &Name) -> Result<Option<&'a SafetyRule>, String> {
+    let module = &instance.module;
+    let mut rules = module.safe_to_stop.iter().chain(module.drain.iter().flat_map(|drain| &drain.rules));
+    let rule = rules.find(|rule| rule.name == *name);
+    let rule = rule.ok_or_else(|| format!("module {} has no rule `{name}`", module.name.value))?;
+    let applies = rule.when.as_ref().map_or(Ok(true), |when| instance.context.eval_bool(&when.0));
+    let applies = applies.map_err(|error| format!("`when` of the rule `{name}`: {error}"))?;
+    Ok((applies && instance.is_probed_by(&rule.probe)).then_some(rule))
 }

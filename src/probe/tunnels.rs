@@ -39,20 +39,30 @@ impl Dial for Tunnels {
         host: &HostName,
         user: ProgramUser<'_>,
         words: &[String],
+        input: Option<&str>,
         limits: ExecLimits,
     ) -> Result<ExecAnswer, DialError> {
-        let script = Script::new(program_script(user, words));
+        let script = match input {
+            Some(input) => Script::with_stdin(program_script(user, OR_NOBODY, words), input.as_bytes().to_vec()),
+            None => Script::new(program_script(user, "", words)),
+        };
         let limits = ScriptLimits { time: limits.within, stdout: limits.output };
         let output = self.transport(host)?.exec(&script, limits).await.map_err(failed)?;
         Ok(ExecAnswer { code: output.status, stdout: output.stdout, stderr: output.stderr })
     }
 }
 
-/// A script that replaces the shell with the program.
-fn program_script(user: ProgramUser<'_>, words: &[String]) -> String {
+/// A program with an input also runs before the first apply has made its user. A new user has as few rights as this one.
+const OR_NOBODY: &str = "[ -z \"$runs_as\" ] || id -u -- \"${runs_as%%:*}\" >/dev/null 2>&1 || runs_as=65534:65534\n";
+
+/// A script that replaces the shell with the program. The lines of `fallback` may choose another user.
+fn program_script(user: ProgramUser<'_>, fallback: &str, words: &[String]) -> String {
     let words: Vec<String> = words.iter().map(|word| sh_quote(word)).collect();
     let (generation, declared, words) = (sh_quote(user.generation), sh_quote(user.declared), words.join(" "));
-    script_with_functions(ACCOUNT_FUNCTIONS, &format!("user_of {generation} {declared}\nbecome \"$runs_as\" {words}"))
+    script_with_functions(
+        ACCOUNT_FUNCTIONS,
+        &format!("user_of {generation} {declared}\n{fallback}become \"$runs_as\" {words}"),
+    )
 }
 
 fn failed(error: TransportError) -> DialError {
@@ -82,7 +92,7 @@ mod tests {
         let here = HostName::new("here").unwrap();
         let local: Arc<dyn Transport> = Arc::new(Local);
         let words: Vec<String> = words.iter().map(|word| (*word).to_owned()).collect();
-        Tunnels::new([(here.clone(), local)].into()).exec(&here, ProgramUser::LOGIN, &words, limits).await
+        Tunnels::new([(here.clone(), local)].into()).exec(&here, ProgramUser::LOGIN, &words, None, limits).await
     }
 
     #[tokio::test]
@@ -91,6 +101,16 @@ mod tests {
         let answer = exec(&words, LIMITS).await.unwrap();
         assert_eq!(answer.code, Some(3));
         assert_eq!((&answer.stdout[..], &answer.stderr[..]), (&b"a b|$HOME|'||"[..], &b"err\n"[..]));
+    }
+
+    #[tokio::test]
+    async fn a_program_with_an_input_runs_before_its_user_exists_and_not_as_root() {
+        let here = HostName::new("here").unwrap();
+        let local: Arc<dyn Transport> = Arc::new(Local);
+        let user = ProgramUser { declared: "not-made-yet", ..ProgramUser::LOGIN };
+        let tunnels = Tunnels::new([(here.clone(), local)].into());
+        let answer = tunnels.exec(&here, user, &["sh".into()], Some("id -u"), LIMITS).await.unwrap();
+        assert!(String::from_utf8(answer.stdout).unwrap().trim().parse::<u32>().unwrap() > 0);
     }
 
     /// On Debian the group of `nobody` is `nogroup`.
@@ -107,6 +127,7 @@ mod tests {
                     &here,
                     ProgramUser { declared: account, ..ProgramUser::LOGIN },
                     &["id".into(), "-gn".into()],
+                    None,
                     LIMITS,
                 )
                 .await

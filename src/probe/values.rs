@@ -12,7 +12,7 @@ use serde_json::Value;
 pub(super) const ERROR: usize = 700;
 
 /// Longest line of `status`, in characters.
-const STATUS_LINE: usize = 200;
+pub(super) const STATUS_LINE: usize = 200;
 
 /// Sends a probe, and computes a value from its answer.
 pub(super) async fn ask(question: &ValueProbe, scope: &ProbeScope<'_>) -> Result<Value, String> {

@@ -171,6 +171,7 @@ mod tests {
             command: Vec::new(),
             repeats: None,
             has_one_round: false,
+            needs_since: false,
             dry_run: Vec::new(),
             env: BTreeMap::new(),
             files: [].into(),

@@ -52,7 +52,11 @@ pub(super) fn sentences(report: &PlanReport) -> Vec<String> {
         }
     };
     let of_plan = report.notes.iter().filter_map(sentence).chain(not_selected);
-    open_ports(&report.open_ports).into_iter().chain(of_plan).collect()
+    let previews = report
+        .previews
+        .iter()
+        .flat_map(|(service, lines)| lines.iter().map(move |line| format!("{service}: {}", message(line))));
+    open_ports(&report.open_ports).into_iter().chain(previews).chain(of_plan).collect()
 }
 
 pub(super) fn labelled(label: &str, tone: Tone, message: &str, writer: &TextWriter) -> String {

@@ -93,6 +93,7 @@ impl Dial for Replay {
         _: &HostName,
         _: ProgramUser<'_>,
         _: &[String],
+        _: Option<&str>,
         _: ExecLimits,
     ) -> Result<ExecAnswer, DialError> {
         let recorded = self.answers.get("*").and_then(|answers| answers.get("exec"));

@@ -1,8 +1,13 @@
-//! The programs of scheduled jobs are in Python, and so are their tests: `tests/scheduler`.
+//! The programs of modules are in Python, and so are their tests: `tests/scheduler` and `tests/files`.
 
 use crate::stand_ins::run_python_tests;
 
 #[test]
 fn claims_and_times_of_scheduled_jobs_pass_their_own_tests() {
     run_python_tests("tests/scheduler");
+}
+
+#[test]
+fn the_follower_and_the_audit_of_log_files_pass_their_own_tests() {
+    run_python_tests("tests/files");
 }

@@ -160,7 +160,10 @@ fn a_refused_message_is_named_and_set_aside(log: &IndexedLog) {
         log.write(&json!({"after": number}));
         log.await_field(&format!("after={number}"));
     }
-    until("a healthy platform", PATIENCE, || log.lab.esplan(&["status"]).code == 0);
+    until("a status that names the file, and no stall", PATIENCE, || {
+        let status = log.lab.esplan(&["status"]).stdout;
+        status.contains("app.log lacks 1 line") && !status.contains("stalled")
+    });
     let again = log.lab.run("esapply", &["run", "set-aside", "--yes"]).expect(0);
     assert!(again.stdout.contains("nothing is left to do"), "{}", again.text());
     assert_eq!(indexers(), before);
@@ -172,6 +175,16 @@ fn a_refused_message_is_named_and_set_aside(log: &IndexedLog) {
     assert_eq!(log.await_field("case=refused"), index);
     log.lab.edit(SECOND_INDEXER, LAST_ROLE);
     log.lab.esapply(&[]).expect(0);
+}
+
+fn a_replay_brings_back_a_deleted_line_and_the_account_is_whole(log: &IndexedLog) {
+    let search = json!({"query": {"term": {"fields": "case=first"}}});
+    let found = log.ask("POST", &format!("/{INDICES}/_search"), Some(&search)).expect("an answer");
+    let [index, id] = ["_index", "_id"].map(|key| found["hits"]["hits"][0][key].as_str().expect("a hit"));
+    log.ask("DELETE", &format!("/{index}/_doc/{id}"), None).expect("a deletion");
+    log.lab.run("esapply", &["run", "indexer/replay", "--since", "1h", "--yes"]).expect(0);
+    log.await_field("case=first");
+    until("a whole account", PATIENCE, || log.lab.esplan(&["status"]).stdout.contains("app: 1 file, nothing waits"));
 }
 
 fn only_our_indices_without_a_recent_arrival_are_deleted(log: &IndexedLog) {
@@ -218,5 +231,6 @@ fn lines_are_indexed_set_aside_and_deleted_on_a_secured_platform() {
     lines_of_any_shape_are_found_by_their_fields(&log);
     only_a_recent_date_of_a_line_names_its_index(&log);
     a_refused_message_is_named_and_set_aside(&log);
+    a_replay_brings_back_a_deleted_line_and_the_account_is_whole(&log);
     only_our_indices_without_a_recent_arrival_are_deleted(&log);
 }

@@ -1,50 +1,56 @@
-//! A real Collector whose file of positions is damaged, and the cure of docs/problems.md.
+//! A shipper's positions: those that it takes over from the Collector, and damaged ones.
 
-use crate::flow_support::{LineCount, LineWriter, ask_open, await_lines, one_host_flow};
-use crate::lab::until;
-use std::fs::{self, File};
+use crate::file_platform::{FilePlatform, numbered};
+use std::fs::File;
 use std::os::unix::fs::FileExt as _;
-use std::path::Path;
-use std::process::Command;
-use std::time::Duration;
 
-const PATIENCE: Duration = Duration::from_mins(2);
-
-/// The size of a page in a file of positions. The first two pages say which others are in use.
+/// The size of a page in the Collector's file of positions. The first two pages say which others are in use.
 const PAGE: usize = 4096;
 
-/// The command that the manual runs on the shipper's host.
-fn cure_of_the_manual(prefix: &Path) -> String {
-    let page = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/problems.md")).expect("a page");
-    let line = page.lines().find(|line| line.contains("PREFIX/data/shipper")).expect("a cure");
-    line.split('\'').nth(1).expect("a quoted command").replace("PREFIX", &prefix.to_string_lossy())
-}
+const SOURCES: &str = r#"
+    follow #false
+    logs "app" files="LOGS/*.log"
+    logs "own" files="LOGS/own.txt"
+    config { receivers { "file_log/own" { poll_interval "1s"; }; }; }
+"#;
 
 #[test]
-#[ignore = "a search node, and waits for a crash loop"]
-fn a_shipper_with_damaged_positions_does_not_serve_until_they_are_moved_away() {
-    let lab = one_host_flow("positions");
-    let (writer, ask) = (LineWriter::start(&lab, "app1", 5), ask_open(&lab.address(1)));
-    lab.esplan(&["lock"]).expect(0);
-    lab.esapply(&[]).expect(0);
-    await_lines(&ask, &[writer.so_far()], PATIENCE);
-    let stop = || lab.run("esapply", &["stop", "shipper", "--yes", "--waive", "outage=a test"]).expect(0);
-    let start = || lab.run("esapply", &["start", "shipper", "--yes"]);
+#[ignore = "Kafka and OpenSearch; 3 minutes"]
+fn positions_are_taken_over_and_damaged_ones_are_set_aside() {
+    let platform = FilePlatform::declared("positions", SOURCES);
+    let append_to_both = |word: &str| {
+        for name in ["kern.log", "own.txt"] {
+            platform.append(name, &numbered(word, 300));
+        }
+    };
+    append_to_both("boot");
+    // The Collector takes it for a copy of kern.log.
+    platform.append("sys.log", &(numbered("boot", 300) + "overlooked\n"));
+    platform.lab.esapply(&[]).expect(0);
+    platform.await_exactly("boot", 600);
+    let before = platform.with_word("boot");
 
-    stop();
-    let positions = File::options().write(true).open(lab.prefix("app1").join("data/shipper/receiver_filelog_app"));
-    positions.expect("positions").write_all_at(&vec![0; 6 * PAGE], 2 * PAGE as u64).expect("lost pages");
-    let failure = start().expect(4).text();
-    assert!(failure.contains("Page expected to be"), "it quotes the panic: {failure}");
-    until("a status that names the crashes", PATIENCE, || {
-        let status = lab.esplan(&["status"]);
-        status.code == 4 && status.stdout.contains("its process keeps ending")
-    });
-    lab.esplan(&["--detailed-exitcode"]).expect(2);
+    platform.lab.edit("follow #false", "");
+    platform.lab.esapply(&[]).expect(0);
+    platform.append("new.log", &numbered("fresh", 10));
+    append_to_both("followed");
+    platform.await_exactly("followed", 600);
+    platform.await_exactly("overlooked", 1);
+    let after = platform.with_word("boot");
+    assert!(before.iter().all(|document| after.contains(document)), "no line was sent again");
 
-    stop();
-    assert!(Command::new("sh").args(["-c", &cure_of_the_manual(&lab.prefix("app1"))]).status().expect("sh").success());
-    start().expect(0);
-    assert_eq!(await_lines(&ask, &[writer.finish()], PATIENCE), LineCount::default());
-    lab.esplan(&["--detailed-exitcode"]).expect(0);
+    platform.stop("shipper");
+    let data = platform.lab.prefix("app1").join("data/shipper");
+    for (name, offset) in [("receiver_filelog_own", 2 * PAGE as u64), ("positions", 0)] {
+        let positions = File::options().write(true).open(data.join(name)).expect("positions");
+        positions.write_all_at(&vec![0; 6 * PAGE], offset).expect("lost pages");
+    }
+    append_to_both("mended");
+    platform.start("shipper");
+    for (word, count) in [("mended", 600), ("followed", 600), ("boot", 900), ("fresh", 10)] {
+        platform.await_exactly(word, count);
+    }
+    assert!(data.join("positions.damaged").exists() && data.join("receiver_filelog_own.damaged").exists());
+    platform.await_status("source app: 3 files, nothing waits").expect(0);
+    platform.lab.esplan(&["--detailed-exitcode"]).expect(0);
 }

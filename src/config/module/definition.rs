@@ -32,7 +32,7 @@ use super::param_types::{Param, ParamType};
 use super::params::params_section;
 use super::phases::{Phases, all_phases};
 use super::port_security::PortSecurity;
-use super::probe::{Gate, Probe, StatusLine};
+use super::probe::{Gate, Probe, StatusLine, ValueProbe, value_probe};
 use super::probe_words::HeartbeatOrigin;
 use super::process::Process;
 use super::progress::ProgressProbe;
@@ -225,6 +225,8 @@ node! {
             status: Vec<StatusLine> = child("line", StatusLine::parts()).many(),
             /// A named value, for people and in JSON.
             status_values: Vec<StatusValue> = status_values(),
+            /// A list of lines, which a plan that changes the service shows too, also before its first start.
+            preview: Option<ValueProbe> = child("preview", value_probe()).optional(),
             /// What mends data that would not survive the loss of a zone, by the rules of `safe-to-stop`.
             zone_help: Option<Template> = child("zone-help", parts! {
                 /// The advice, with its command.

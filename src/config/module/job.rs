@@ -61,6 +61,8 @@ node! {
         when: Option<Expr> = prop("when", expr(&[])).optional("always"),
         /// The setting is written only once, with the lines that were read as `value`. They are printed.
         once: bool = flag("once"),
+        /// `esapply run` needs `--since`. The setting is read with that time as `value`, in milliseconds since 1970.
+        since: bool = flag("since"),
     }
 }
 

@@ -180,9 +180,15 @@ impl Lets {
             }
         };
         let names = if template { expr::template_names(&made) } else { expr::expression_names(&made) };
-        let counts = |name: &&str| !(own_variables.contains(*name) && expr::is_only_sliced(name, &made, template));
+        let is_compared = |name: &&str| !(own_variables.contains(*name) && expr::is_only_sliced(name, &made, template));
         let wrong = match names {
-            Ok(found) if found.iter().map(String::as_str).filter(counts).eq(want.iter().copied().filter(counts)) => {
+            Ok(found)
+                if found
+                    .iter()
+                    .map(String::as_str)
+                    .filter(is_compared)
+                    .eq(want.iter().copied().filter(is_compared)) =>
+            {
                 return placeless(made, &text, template);
             }
             Ok(_) => "the template sets a variable whose name a `let` has or uses".to_owned(),

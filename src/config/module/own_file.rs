@@ -51,7 +51,8 @@ pub(super) fn free_config() -> Part<Option<FreeFormat>, Scope> {
     }
 }
 
-fn own_file() -> Kind<String, Scope> {
+/// The path of one of the module's `files`.
+pub(super) fn own_file() -> Kind<String, Scope> {
     text().and_then(|file, cx, scope: &Scope| match scope.file_paths.get() {
         Some(paths) if !paths.contains(&file.value) => {
             let known: Vec<&str> = paths.iter().map(String::as_str).collect();
@@ -69,6 +70,8 @@ node! {
     pub struct Seeds in Scope {
         /// A setting. A change of it alone restarts nothing.
         keys: Vec<String> = arg("KEY", text()).called("a key").at_least_one(),
+        /// The one of `files` that has them. It must have no secret.
+        file: Option<String> = prop("file", own_file()).optional("that of `config`"),
         /// The process goes on using them. So it restarts if one goes away, and not for a new one.
         also_later: bool = flag("also-later"),
     }

@@ -2,6 +2,7 @@
 
 use super::kinds::{expr, template, template_of, used_service_name};
 use super::names;
+use super::own_file::own_file;
 use super::param_types::ParamType;
 use super::probe_words::{HeartbeatOrigin, HttpMethod, Parse, ProbeOn};
 use super::scope::Scope;
@@ -61,6 +62,7 @@ impl Use {
     pub(super) const CONSEQUENCE: Self = Self { sent: &["written"], judged: names::ANSWER };
     pub(super) const ENTRY: Self = Self { sent: names::ENTRY_SENT, judged: names::ENTRY_ANSWER };
     pub(super) const RANGES: Self = Self { sent: names::RANGES, judged: names::ANSWER };
+    pub(super) const READ: Self = Self { sent: &["value"], judged: names::ANSWER };
     pub(super) const REASON: Self = Self { sent: &["row", "value"], judged: names::ANSWER };
     pub(super) const SILENCE: Self = Self { sent: names::SILENCE, judged: names::ANSWER };
     pub(super) const STUCK: Self = Self { sent: names::LEFT, judged: names::STUCK };
@@ -88,7 +90,9 @@ fn probes<T: 'static>(how: Use, extend: fn(Part<Probe, Scope>) -> Part<T, Scope>
     let exec = parts! {
         /// The program and its arguments; no shell reads them.
         command = arg("WORD", template(how.sent)).called("a word of the command").at_least_one(),
-        => ProbeKind::Exec { command }
+        /// One of `files`, as it is declared and without secrets: the program's standard input.
+        input = prop("input", own_file()).optional("none"),
+        => ProbeKind::Exec { command, input }
     };
     let kafka = MetadataProbe::parts(how).map(Box::new).map(ProbeKind::Kafka);
     let probe = |word, request| child(word, extend(Probe::parts(request, how).check(check_target)));
@@ -217,6 +221,9 @@ node! {
         /// A `group`, its `topic`, such `messages` and another topic `to` as JSON. The messages are copied there, and the
         /// group goes on after them. `body` has only their number, `set_aside`.
         set_aside: Option<Template> = prop("set-aside", template(how.sent)).optional("none"),
+        /// A `group`, its `topic` and a `time` as JSON. `body` has only `rewind`: the partitions in which the group has read
+        /// messages from that time on. With `change` it reads them again.
+        rewind: Option<Template> = prop("rewind", template(how.sent)).optional("none"),
         /// The differences of `topics`, `acls` or `accounts` are removed first; the next `moves` start; `leftovers` are removed.
         change: bool = flag("change"),
     }
@@ -333,18 +340,25 @@ pub enum ProbeKind {
     Exec {
         /// The words of the command, templates.
         command: Vec<Template>,
+        /// The path of the instance's file that is its standard input.
+        input: Option<String>,
     },
     /// A Metadata request of the Kafka protocol: `body` has brokers, controller, and partitions if a text names them.
     Kafka(Box<MetadataProbe>),
 }
 
 impl ProbeKind {
+    /// Whether it brings its own script, so that it works on a host that does not have the instance yet.
+    pub const fn needs_no_instance(&self) -> bool {
+        matches!(self, Self::Exec { input: Some(_), .. })
+    }
+
     /// The templates of a request that a module writes out itself.
     pub fn texts(&self) -> Vec<&Template> {
         match self {
             Self::Http { path, body, also, .. } => [path].into_iter().chain(body).chain(also).collect(),
             Self::Tcp { send } => send.iter().collect(),
-            Self::Exec { command } => command.iter().collect(),
+            Self::Exec { command, .. } => command.iter().collect(),
             Self::Kafka(_) => Vec::new(),
         }
     }

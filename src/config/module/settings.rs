@@ -1,7 +1,7 @@
 //! `setting` and `settled`: cluster-level settings behind the service's API, and their values after a rollout.
 
 use super::kinds::{expr, named, setting_value, template};
-use super::probe::{Probe, Use, ValueProbe, one_probe, value_probe};
+use super::probe::{Probe, Use, ValueProbe, one_probe, value_probe_for};
 use super::resource::{RESOURCE, ResourceEntries, undeclared_name};
 use super::scope::Scope;
 use super::texts::{Expr, Template};
@@ -22,9 +22,9 @@ node! {
         differences: bool = flag("differences"),
         /// A setting that puts this one back if it stops heartbeats: it is read before the change, and written with that value.
         undo: Option<Name> = prop("undo", name()).optional("only a `live` setting is put back"),
-        /// How to read it.
+        /// How to read it. For a job with `since`, its request has that time as `value`.
         read: ValueProbe =
-            child("read", value_probe()).needed("a setting needs `read`", "no `read`", "add read { http … }"),
+            child("read", value_probe_for(Use::READ)).needed("a setting needs `read`", "no `read`", "add read { http … }"),
         // JSON `null` removes it.
         /// How to write it, over `value`.
         write: Probe = child("write", one_probe(Use::WRITE))

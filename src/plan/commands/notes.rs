@@ -1,11 +1,11 @@
 //! What a plan leaves out or puts off.
 
 use crate::diff::Change;
-use crate::inventory::{Hold, Observation};
-use crate::model::{HostName, InstanceId, RoleId, TransportKind};
+use crate::inventory::{Hold, Inventory, Observation};
+use crate::model::{HostName, InstanceId, RoleId, ServiceName, TransportKind};
 use crate::plan::known::Known;
 use crate::plan::rules::Safety;
-use crate::plan::{Note, Warning};
+use crate::plan::{Note, Step, Warning};
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -116,4 +116,12 @@ fn silent_hosts(known: &Known<'_>, told: bool) -> Vec<HostName> {
         if told { is_told } else { !is_told && !has_client }
     });
     silent.map(|host| host.name.clone()).collect()
+}
+
+/// The previews of the services that have a roll among the steps.
+pub(super) fn previews(inventory: &Inventory, steps: &[Step]) -> BTreeMap<ServiceName, Vec<String>> {
+    let is_changed =
+        |name: &ServiceName| steps.iter().flat_map(|step| step.kind.rolls()).any(|roll| roll.service == *name);
+    let shown = inventory.services.iter().filter(|(name, observed)| !observed.preview.is_empty() && is_changed(name));
+    shown.map(|(name, observed)| (name.clone(), observed.preview.clone())).collect()
 }

@@ -67,9 +67,10 @@ pub(super) fn converge(input: &PlanInput<'_>, mut safety: Safety) -> (Plan, Plan
     objections::judge(input, &steps, &mut safety);
     settings::warn_of_unknown(input, &mut safety);
     settings::refuse_irreversible(input, &changes, &mut safety);
+    let previews = notes::previews(input.inventory, &steps);
     let plan = PlanParts { steps, changes, diffs, later }.into_plan(input, safety);
     let causes = root_causes(input.platform, input.inventory);
-    (plan, PlanReport { notes, needs, failed_changes, causes, ..PlanReport::default() })
+    (plan, PlanReport { notes, needs, failed_changes, previews, causes, ..PlanReport::default() })
 }
 
 /// Plans one round; returns the services that it completes.

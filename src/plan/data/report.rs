@@ -25,6 +25,9 @@ pub struct PlanReport {
     /// declared state. Empty for a command such as a restart, which does not promise that state.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub failed_changes: BTreeMap<InstanceId, Hold>,
+    /// The previews of the services that the plan starts or changes. They follow the hosts from moment to moment.
+    #[serde(skip)]
+    pub previews: BTreeMap<ServiceName, Vec<String>>,
     /// The faults that leave a part of the platform unknown.
     #[serde(skip)]
     pub causes: Vec<RootCause>,

@@ -48,6 +48,8 @@ pub(in super::super) fn given_body(metadata: &GivenMetadata, port: u16, extras: 
             return json!({ "stalled": watched.next_messages(&given_groups(metadata, &watched.wanted())) });
         }
         Some(BrokerTask::SetAside(skipped)) => return json!({ "set_aside": skipped.messages.len() }),
+        // The messages of a case have no times.
+        Some(BrokerTask::Rewind(_)) => return json!({ "rewind": [] }),
         None => {}
     }
     let broker = |id: &i64| json!({ "id": id, "host": format!("broker-{id}"), "port": port });

@@ -88,7 +88,7 @@ fn messages_between(first: &ByPartition, first_kept: &ByPartition, end: &ByParti
 }
 
 /// `ListOffsets` v1: the first offset at or after a time.
-async fn offsets(
+pub(super) async fn offsets(
     stream: &mut dyn Stream,
     partitions: &PartitionNumbers<'_>,
     time: i64,

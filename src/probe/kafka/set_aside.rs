@@ -1,34 +1,16 @@
 //! Copies messages that a group does not get past to another topic, and lets the group go on after them.
-//!
-//! A coordinator takes offsets from outside only for a group without members. So the members are removed first, as Kafka's
-//! `removeMembersFromConsumerGroup` does. They join again, and read the committed offsets. That needs an eager strategy
-//! of assignment: with a cooperative one a member can keep its partitions, and its positions in them.
 
-use super::batch::{MessageBatch, accepted, code_of_one_partition, one_partition};
-use super::encoder::Encoder;
+use super::batch::MessageBatch;
+use super::group_offsets::{find_coordinator, leader_of, move_offset, open};
 use super::group_requests;
 use super::metadata::ClusterMetadata;
 use super::peers::BrokerPeers;
-use super::placement::{BrokerId, PartitionId};
+use super::placement::PartitionId;
 use super::stalled::MessagePlace;
-use super::{AnswerBytes, send_request};
 use crate::probe::answer::ProbeError;
 use crate::remote::Stream;
 use serde::Deserialize;
 use std::fmt;
-
-/// The numbers of the requests.
-const OFFSET_COMMIT: i16 = 8;
-const FIND_COORDINATOR: i16 = 10;
-const LEAVE_GROUP: i16 = 13;
-
-const UNKNOWN_MEMBER: i16 = 25;
-
-/// The errors of a commit after a member has joined again: `ILLEGAL_GENERATION`, this one, and `REBALANCE_IN_PROGRESS`.
-const HAS_MEMBERS: [i16; 3] = [22, UNKNOWN_MEMBER, 27];
-
-/// How often the members are removed for one commit.
-const ATTEMPTS: usize = 10;
 
 /// The messages as a module declares them, in JSON.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
@@ -77,72 +59,4 @@ pub(super) async fn exchange(
         move_offset(&mut *coordinator, group, partition, *next).await?;
     }
     Ok(copied.len())
-}
-
-fn leader_of(cluster: &ClusterMetadata, partition: &PartitionId) -> Result<BrokerId, ProbeError> {
-    let row = cluster.partitions.iter().find(|row| row.id == *partition);
-    let leader = row.map(|row| row.leader).filter(|leader| cluster.is_live(*leader));
-    leader.ok_or_else(|| ProbeError::Request(format!("{partition} does not exist, or has no leader")))
-}
-
-async fn open(cluster: &ClusterMetadata, peers: &BrokerPeers<'_>, id: BrokerId) -> Result<Box<dyn Stream>, ProbeError> {
-    let broker = cluster.brokers.iter().find(|broker| broker.id == id);
-    peers.open_broker(broker.ok_or_else(|| ProbeError::Request(format!("broker {id} is down")))?).await
-}
-
-async fn find_coordinator(stream: &mut dyn Stream, group: &str) -> Result<BrokerId, ProbeError> {
-    let answer = send_request(stream, &Encoder::request(FIND_COORDINATOR, 0).text("key", group).framed()?).await?;
-    let mut bytes = AnswerBytes::of_answer(&answer)?;
-    accepted(&format!("finding the coordinator of {group}"), bytes.int16()?)?;
-    bytes.int32()
-}
-
-async fn move_offset(
-    coordinator: &mut dyn Stream,
-    group: &str,
-    partition: &PartitionId,
-    offset: i64,
-) -> Result<(), ProbeError> {
-    for _ in 0..ATTEMPTS {
-        remove_members(coordinator, group).await?;
-        let code = commit(coordinator, group, partition, offset).await?;
-        if !HAS_MEMBERS.contains(&code) {
-            return accepted(&format!("moving the offset of {group} in {partition}"), code);
-        }
-    }
-    Err(ProbeError::Request(format!("the members of {group} join again before its offset is moved; run it again")))
-}
-
-async fn remove_members(coordinator: &mut dyn Stream, group: &str) -> Result<(), ProbeError> {
-    let described = group_requests::describe(coordinator, &[group]).await?;
-    for member in described.into_values().flat_map(|described| described.members) {
-        let request = Encoder::request(LEAVE_GROUP, 0).text("group_id", group).text("member_id", &member);
-        let answer = send_request(coordinator, &request.framed()?).await?;
-        let code = AnswerBytes::of_answer(&answer)?.int16()?;
-        if code != UNKNOWN_MEMBER {
-            accepted(&format!("removing a member of {group}"), code)?;
-        }
-    }
-    Ok(())
-}
-
-/// `OffsetCommit` v2, as no member of the group. Returns the error code.
-async fn commit(
-    coordinator: &mut dyn Stream,
-    group: &str,
-    partition: &PartitionId,
-    offset: i64,
-) -> Result<i16, ProbeError> {
-    const NO_GENERATION: i32 = -1;
-    const USUAL_RETENTION: i64 = -1;
-    let request = Encoder::request(OFFSET_COMMIT, 2)
-        .text("group_id", group)
-        .int32("generation_id", NO_GENERATION)
-        .text("member_id", "")
-        .int64("retention_time_ms", USUAL_RETENTION);
-    let request = one_partition(request, partition, |entry| {
-        entry.int64("committed_offset", offset).optional_text("committed_metadata", None)
-    });
-    let answer = send_request(coordinator, &request.framed()?).await?;
-    code_of_one_partition(&mut AnswerBytes::of_answer(&answer)?)
 }

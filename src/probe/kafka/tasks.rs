@@ -14,6 +14,7 @@ use super::moves::{self, MoveGoal};
 use super::newest_version;
 use super::peers::BrokerPeers;
 use super::placement::PartitionId;
+use super::rewind::{self, GroupRewind};
 use super::set_aside::{self, SkippedMessages};
 use super::stalled::{self, WatchedGroup};
 use crate::probe::answer::ProbeError;
@@ -44,6 +45,8 @@ pub(in super::super) enum BrokerTask {
     Stalled(WatchedGroup),
     /// Copies messages to another topic, and moves a group past them.
     SetAside(SkippedMessages),
+    /// Moves a group back to a time.
+    Rewind(GroupRewind),
 }
 
 impl fmt::Display for BrokerTask {
@@ -55,7 +58,7 @@ impl fmt::Display for BrokerTask {
             Self::Folders => f.write_str("log folders"),
             Self::Lag => f.write_str("copies that are not in sync"),
             Self::Groups(_) => f.write_str("consumer groups"),
-            Self::Stalled(_) => f.write_str("the offsets of a group"),
+            Self::Stalled(_) | Self::Rewind(_) => f.write_str("the offsets of a group"),
             Self::SetAside(skipped) => write!(f, "setting aside {skipped}"),
             Self::Elect => f.write_str("an election of leaders"),
         }
@@ -91,6 +94,7 @@ impl BrokerTask {
             Self::Groups(wanted) => groups::exchange(&mut *stream, peers, apis, wanted).await?,
             Self::Stalled(watched) => json!({"stalled": stalled::exchange(&mut *stream, peers, apis, watched).await?}),
             Self::SetAside(skipped) => json!({"set_aside": set_aside::exchange(&mut *stream, peers, skipped).await?}),
+            Self::Rewind(wanted) => json!({"rewind": rewind::exchange(&mut *stream, peers, wanted, change).await?}),
             Self::Elect => json!({"elected": elect(stream, peers, apis).await?}),
         })
     }

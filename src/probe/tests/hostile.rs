@@ -218,7 +218,7 @@ async fn a_request_cannot_be_smuggled_into_a_path() {
 async fn a_program_is_judged_by_code_and_output() {
     let exec = |script: &str, until| {
         let command = ["sh", "-c", script].map(super::support::template).into();
-        probe(ProbeKind::Exec { command }, until)
+        probe(ProbeKind::Exec { command, input: None }, until)
     };
     assert!(ready(exec("echo '{{ version }}'; exit 4", "status == 4 and text | trim == version"), 1).await.holds());
     refused_because(&ready(exec("echo it broke >&2; exit 1", ""), 1).await, "answered 1 it broke");

@@ -112,6 +112,7 @@ pub(super) fn module() -> Module {
         brings: Vec::new(),
         silences: Vec::new(),
         status_values: Vec::new(),
+        preview: None,
         params: IndexMap::from([(name("client-port"), port)]),
         artifact: None,
         plugins: None,

@@ -171,7 +171,7 @@ pub(super) fn probe(probe: &Probe) -> String {
         ProbeKind::Http { method, path, .. } => format!("{} {}{port}", verb(*method), path.0.value),
         ProbeKind::Tcp { send: Some(text) } => format!("`{}` over TCP{port}", text.0.value.escape_debug()),
         ProbeKind::Tcp { send: None } => format!("a TCP connection{port}"),
-        ProbeKind::Exec { command } => {
+        ProbeKind::Exec { command, .. } => {
             let words: Vec<&str> = command.iter().map(|word| word.0.as_str()).collect();
             format!("`{}` on the host", words.join(" "))
         }

@@ -177,7 +177,7 @@ fn service_status(platform: &Platform, service: &DesiredService, inventory: &Inv
         _ if !serious.is_empty() => (false, format!("serves, but is not healthy: {}", words::and(&serious))),
         _ => (true, "healthy".to_owned()),
     };
-    let lines = observed.map_or(&[][..], |observed| &observed.lines);
+    let lines = observed.map_or_else(Vec::new, |observed| [&observed.lines[..], &observed.preview].concat());
     let lines = lines.iter().map(|line| printable(line, LONGEST)).collect();
     let overridden = diff::overridden(platform, service, inventory);
     ServiceStatus {

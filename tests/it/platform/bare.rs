@@ -20,6 +20,7 @@ pub(crate) fn bare_module(name: &str) -> Module {
         heartbeats: None,
         backup: None,
         status_values: Vec::new(),
+        preview: None,
         silences: Vec::new(),
         metrics: None,
         alerts: Vec::new(),

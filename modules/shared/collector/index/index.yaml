@@ -19,13 +19,16 @@ processors:
       - >-
         set(log.body, {"@timestamp": log.time_unix_nano / 1000000, "id": log.attributes["uid"],
         "host": resource.attributes["host.name"], "source": log.attributes["source"],
-        "file": log.attributes["log.file.path"], "message": log.body.string})
+        "file": log.attributes["log.file.path"], "message": log.body.string,
+        "file_id": log.attributes["file.id"], "offset": log.attributes["file.offset"]})
       - set(log.body["level"], log.severity_text) where log.severity_text != ""
       - set(log.cache, log.attributes["fields"]) where IsMap(log.attributes["fields"])
       - delete_key(log.attributes, "fields")
       - delete_key(log.attributes, "uid")
       - delete_key(log.attributes, "source")
       - delete_key(log.attributes, "log.file.path")
+      - delete_key(log.attributes, "file.id")
+      - delete_key(log.attributes, "file.offset")
       - merge_maps(log.cache, log.attributes, "insert")
       # A key is repeated for each value below it, so work and result can grow with the square of a line's length.
       - flatten(log.cache) where Len(log.body["message"]) <= 8192
@@ -38,7 +41,11 @@ processors:
       - >-
         set(log.body, {"@timestamp": log.body["@timestamp"], "id": log.body["id"], "host": log.body["host"], "source": "heartbeat",
         "heartbeat": {"number": log.cache["number"], "series": log.cache["series"], "written": log.cache["written"]}})
-        where log.body["source"] == "heartbeat"
+        where log.body["source"] == "heartbeat" and log.body["file_id"] != "report"
+      # A shipper's report about its files is stored, and no search for a word finds it.
+      - >-
+        set(log.body, {"@timestamp": log.body["@timestamp"], "id": log.body["id"], "host": log.body["host"], "source": "heartbeat",
+        "file_id": "report", "offset": log.body["offset"], "report": log.body["message"]}) where log.body["file_id"] == "report"
       # The day follows from the record alone, so a repeat goes to the same index. A line's own time also survives a second
       # reading of its file. It counts from 3 days before the reading to 1 day after it: any date would make an index.
       - >-
@@ -62,19 +69,17 @@ connectors:
   # The exporter calls a refused connection or a write block permanent. Behind this connector every error is tried again.
   failover/index:
     priority_levels:
-{%- for node in own_nodes %}
+{%- for attempt in attempts %}
     - [logs/index-{{ loop.index }}]
 {%- endfor %}
-{%- if own_nodes | length == 1 %}
-    # An error just after a recovery does not start the connector's timer. Without a further level it would never try again.
-    - [logs/index-1]
-{%- endif %}
     # After an error on every node it lets one message through in this time. Others must get past a refused one.
     retry_interval: 200ms
     sending_queue:
       enabled: false
 exporters:
-{%- for node in own_nodes %}
+  nop: {}
+{%- for attempt in attempts %}
+{%- set node = attempt.node %}
   opensearch/{{ loop.index }}:
     http:
       endpoint: {{ node.scheme ~ '://' ~ node.address | url_host ~ ':' ~ node.port }}
@@ -92,7 +97,7 @@ exporters:
       auth:
         authenticator: basicauth/search
 {%- endif %}
-    timeout: 60s
+    timeout: {{ attempt.minutes }}m
     logs_index: {{ index ~ '-%{index.day}' }}
     # A repeat replaces the document with its id.
     bulk_action: index
@@ -100,13 +105,24 @@ exporters:
       mode: bodymap
     retry_on_failure:
       enabled: false
+    # The queue only merges and splits: the receiver waits until the index has its lines.
     sending_queue:
-      enabled: false
+      enabled: true
+      wait_for_result: true
+      block_on_overflow: true
+      num_consumers: {{ 8 // attempt.divisor }}
+      batch:
+        sizer: bytes
+        min_size: 1
+        # From 5 MB on the exporter sends without a deadline.
+        max_size: 2500000
+        flush_timeout: 100ms
 {%- endfor %}
 service:
+  # The queue takes the lines out of a message, which the next attempt may need. Beside a second exporter the first gets a copy.
   pipelines:
-{%- for node in own_nodes %}
+{%- for attempt in attempts %}
     logs/index-{{ loop.index }}:
       receivers: [failover/index]
-      exporters: [opensearch/{{ loop.index }}]
+      exporters: [opensearch/{{ loop.index }}, nop]
 {%- endfor %}

@@ -2,7 +2,8 @@
 service:
   telemetry:
     logs:
-      level: {{ log_level }}
+      {#- With `info` it writes a line for each handover. #}
+      level: {{ log_level or ('warn' if 'follow' in companions else 'info') }}
       disable_stacktrace: true
       disable_zap_resource: true
     metrics:

@@ -1,6 +1,7 @@
 """Lists snapshots, or restores indices and data streams from one and waits until they serve."""
 
 import argparse
+import json
 import os
 import re
 import shlex
@@ -23,6 +24,8 @@ OTHER_SHARDS = re.compile(r"cannot restore index \[(.+?)\] with \[\d+\] shard")
 WAIVER = '--waive unsaved="reason"'
 # The exit code of es_cluster for a safety rule.
 REFUSED = 7
+# Seconds that a line may have waited in Kafka, and for which an index gets lines after its day.
+INDEXER_LAG, WRITTEN_FOR = 3600, 3 * 86400
 
 
 class Unsaved(Failure):
@@ -167,6 +170,17 @@ class Restore:
             raise Failure(f"the service refuses the restore: {refusal}", advice) from refusal
         for target in self.targets.values():
             self.await_serving(target)
+        self.advise_replay()
+
+    def advise_replay(self) -> None:
+        """An indexer's group has moved past the lines that came after the snapshot."""
+        began = self.snapshot["start_time_in_millis"] / 1000
+        since = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(began - INDEXER_LAG))
+        for role, index in json.loads(os.environ.get("ES_CLUSTER_INDEXERS", "[]")):
+            oldest = time.strftime(f"{index}-%Y.%m.%d", time.gmtime(began - INDEXER_LAG - WRITTEN_FOR))
+            dated = re.compile(re.escape(index) + r"-\d{4}\.\d\d\.\d\d")
+            if any(dated.fullmatch(target) and target >= oldest for target in self.targets.values()):
+                print(f"Kafka may have lines that the snapshot lacks: esapply run {role}/replay --since {since}")
 
     def why_unsaved(self, target: str) -> Optional[str]:
         if self.repository.is_read_only:

@@ -35,6 +35,7 @@ pub(crate) fn module(module: &str) -> Module {
         heartbeats: None,
         backup: None,
         status_values: Vec::new(),
+        preview: None,
         silences: Vec::new(),
         metrics: None,
         alerts: Vec::new(),

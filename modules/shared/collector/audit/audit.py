@@ -1,0 +1,179 @@
+"""Compares what the shippers report with what the index has.
+
+Beside the Collector it keeps the ledger up to date. As a program it goes on from the saved ledger, writes nothing, and
+prints the account of these hosts as JSON:
+
+    audit.py HOST,...
+"""
+
+import json
+import logging
+import os
+import signal
+import sys
+import time
+from collections import defaultdict
+from dataclasses import asdict
+from itertools import zip_longest
+from threading import Event
+from typing import Any, Dict, List, Optional
+
+from findings import Finding, account, summary
+from http_client import Access, Client, NoAnswer
+from ledger import Entry, Ledger, Report
+
+# Seconds between two rounds; for a request in them; for one of the program, and for all. `esplan` waits 10 s.
+EVERY, TIMEOUT, SHORT_TIMEOUT, ANSWER_WITHIN = 15, 60, 4, 9
+# Milliseconds that lines may take longer than their report, beside the index's refresh.
+GRACE = 60_000
+# Most milliseconds that a new ledger looks back. No index is deleted earlier after its last line.
+LOOK_BACK = 3_000_000
+# Reports in one answer, and ranges in one query. A search service takes 1,024 clauses.
+PAGE, RANGES = 100, 200
+# All that a wrong answer can cause.
+FAILURES = (OSError, ValueError, LookupError, TypeError)
+
+
+def all_of(*conditions: object) -> Dict[str, Any]:
+    return {"bool": {"filter": conditions}}
+
+
+def offsets(first: int, last: int) -> Dict[str, Any]:
+    return {"range": {"offset": {"gte": first, "lte": last}}}
+
+
+class Work:
+    def __init__(self, settings: Dict[str, Any], timeout: int = TIMEOUT) -> None:
+        self.client = Client(Access.of_settings(settings), timeout, largest=64 << 20)
+        self.path: str = settings["ledger"]
+        self.indices = settings["index"] + "-2*.*.*"
+        self.only_host: Optional[str] = settings.get("only_host")
+        self.kept: int = settings["kept"]
+        self.grace: int = GRACE + settings["refresh"]
+        self.ledger = Ledger()
+
+    def prepare(self) -> None:
+        try:
+            with open(self.path, encoding="utf-8") as file:
+                self.ledger = Ledger.of_saved(json.load(file))
+        except FileNotFoundError:
+            pass
+        except FAILURES as error:
+            logging.error("%s can't be read, so the audit begins anew: %s", self.path, error)
+
+    def run(self, ended: Event) -> None:
+        last_failure = None
+        while not ended.wait(EVERY):
+            try:
+                self.update()
+                self.save()
+                last_failure = None
+            except FAILURES as error:
+                if str(error) != last_failure:
+                    logging.error("the audit of files has failed, and is repeated: %s", error)
+                last_failure = str(error)
+
+    def save(self) -> None:
+        with open(self.path + ".new", "w", encoding="utf-8") as file:
+            json.dump(asdict(self.ledger), file)
+        os.replace(self.path + ".new", self.path)
+
+    def search(self, body: Dict[str, Any]) -> Any:
+        path = f"/{self.indices}/_search?allow_partial_search_results=false"
+        answer = self.client.call("POST", path, body, repeatable=True).json()
+        if answer["timed_out"] or answer["_shards"]["failed"]:
+            raise NoAnswer("a part of the index does not answer")
+        return answer
+
+    def clock(self) -> int:
+        """The bound of a range of dates shows the clock that stamps arrivals. Without an index there is none."""
+        clock = {"date_range": {"field": "arrived", "ranges": [{"from": "now"}]}}
+        answer = self.search({"size": 0, "query": {"term": {"file_id": ""}}, "aggs": {"clock": clock}})
+        has_index = "aggregations" in answer
+        return int(answer["aggregations"]["clock"]["buckets"][0]["from"] if has_index else time.time() * 1000)
+
+    def update(self) -> int:
+        """Returns the time before which a report must have arrived for its lines to be due."""
+        now, ledger = self.clock(), self.ledger
+        oldest, due = now - max(self.kept, 3 * self.grace), now - self.grace
+        # A report can be searched only some time after its arrival. One that takes even longer leaves a gap.
+        since = max(min(ledger.read_until, now) - self.grace, oldest) if ledger.read_until else now - LOOK_BACK
+        wanted: List[object] = [{"range": {"arrived": {"gte": since, "format": "epoch_millis"}}}]
+        for name, host in ledger.hosts.items():
+            wanted += [all_of({"term": {"host": name}}, offsets(gap.first, gap.last)) for gap in host.gaps[-10:]]
+        self.read_reports(wanted[:RANGES])
+        ledger.read_until = now
+        ledger.hosts = {name: host for name, host in ledger.hosts.items() if host.latest.arrived >= oldest}
+        for host in ledger.hosts.values():
+            host.tidy(oldest, due)
+        self.count([one for host in ledger.hosts.values() for one in host.entries if one.found != one.documents])
+        for host in ledger.hosts.values():
+            host.entries = [one for one in host.entries if not one.is_settled()]
+        return due
+
+    def read_reports(self, wanted: List[object]) -> None:
+        own = [{"term": {"host": self.only_host}}] if self.only_host else []
+        order = (("arrived", "date"), ("host", "keyword"), ("offset", "long"))
+        search = {
+            "size": PAGE,
+            "query": all_of({"term": {"file_id": "report"}}, {"bool": {"should": wanted}}, *own),
+            "sort": [{name: {"unmapped_type": kind}} for name, kind in order],
+            "_source": ["report"],
+        }
+        while True:
+            hits = self.search(search)["hits"]["hits"]
+            for hit in hits:
+                arrived, host, _ = hit["sort"]
+                try:
+                    self.ledger.add(str(host), Report.parse(hit["_source"].get("report"), arrived))
+                except ValueError:
+                    # It counts as missing.
+                    continue
+            if len(hits) < PAGE:
+                return
+            search["search_after"] = hits[-1]["sort"]
+
+    def count(self, entries: List[Entry]) -> None:
+        """The answer has one count for each file, so two entries of a file go into different requests."""
+        by_file = defaultdict(list)
+        for entry in entries:
+            by_file[entry.id].append(entry)
+        for layer in zip_longest(*by_file.values()):
+            distinct = [entry for entry in layer if entry]
+            for start in range(0, len(distinct), RANGES):
+                self.count_distinct(distinct[start : start + RANGES])
+
+    def count_distinct(self, entries: List[Entry]) -> None:
+        ranges = [all_of({"term": {"file_id": one.id}}, offsets(one.start, one.end - 1)) for one in entries]
+        by_file = {"terms": {"field": "file_id", "size": len(entries), "execution_hint": "map"}}
+        answer = self.search({"size": 0, "query": {"bool": {"should": ranges}}, "aggs": {"files": by_file}})
+        buckets = answer["aggregations"]["files"]["buckets"] if "aggregations" in answer else []
+        found = {bucket["key"]: bucket["doc_count"] for bucket in buckets}
+        for entry in entries:
+            entry.found = found.get(entry.id, 0)
+
+
+class OutOfTime(Exception):
+    """No `OSError`: the client would try the next endpoint."""
+
+
+def give_up(*_: object) -> None:
+    raise OutOfTime(f"no answer within {ANSWER_WITHIN} s")
+
+
+def current_account(settings: Dict[str, Any], hosts: List[str]) -> Dict[str, Any]:
+    work = Work(settings, SHORT_TIMEOUT if len(settings["endpoints"]) > 1 else TIMEOUT)
+    signal.signal(signal.SIGALRM, give_up)
+    signal.alarm(ANSWER_WITHIN)
+    try:
+        work.prepare()
+        return account(work.ledger, hosts, work.update())
+    except (OutOfTime, OSError, ValueError, LookupError, TypeError) as error:
+        return summary([], [Finding("", "", "", f"the index can't be searched: {error}", "unknown")])
+    finally:
+        signal.alarm(0)
+
+
+if __name__ == "__main__":
+    with open(os.path.join(sys.path[0], "audit.json"), encoding="utf-8") as settings_file:
+        json.dump(current_account(json.load(settings_file), list(filter(None, sys.argv[1].split(",")))), sys.stdout)

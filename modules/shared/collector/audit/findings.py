@@ -1,0 +1,95 @@
+"""Turns the ledger into the account that `esplan status` shows."""
+
+from collections import Counter, defaultdict
+from typing import Any, Dict, Iterator, List, NamedTuple
+
+from ledger import Entry, HostLedger, Ledger
+
+# Milliseconds after the due time of its last report in which a host must send the next one.
+SILENT_AFTER = 120_000
+# Most findings in an account, and most rows for hosts and sources. es_cluster reads 1 MiB.
+MOST_FINDINGS, MOST_ROWS = 300, 3000
+
+
+class Finding(NamedTuple):
+    host: str
+    source: str
+    path: str
+    says: str
+    # `missing` and `unknown` are faults. A `note` needs no action.
+    kind: str
+
+
+def counted(count: int, noun: str) -> str:
+    return f"{count:,} {noun}{'' if count == 1 else 's'}"
+
+
+def of_file(host: str, entries: List[Entry], due: int) -> Iterator[Finding]:
+    place = (host, entries[-1].source, entries[-1].path)
+    short = [one for one in entries if one.found < one.documents and one.arrived < due]
+    if short:
+        lines = counted(sum(one.documents - one.found for one in short), "line")
+        start, end = min(one.start for one in short), max(one.end for one in short)
+        yield Finding(*place, f"lacks {lines} that the shipper has sent, in bytes {start} to {end}", "missing")
+    surplus = sum(max(one.found - one.documents, 0) for one in entries)
+    if surplus:
+        yield Finding(*place, f"has {counted(surplus, 'line')} twice", "note")
+    loss = next((one.loss for one in reversed(entries) if one.loss), None)
+    doubt = next((one.doubt for one in entries if one.doubt), None)
+    if loss:
+        yield Finding(*place, loss, "missing")
+    elif doubt:
+        yield Finding(*place, doubt, "note")
+
+
+def of_host(name: str, host: HostLedger, due: int) -> Iterator[Finding]:
+    if host.latest.arrived < due - SILENT_AFTER:
+        yield Finding(name, "", "", "has stopped reporting, so its files are unknown", "unknown")
+    lost = sum(gap.last - gap.first + 1 for gap in host.gaps if gap.noticed < due)
+    if lost:
+        yield Finding(name, "", "", f"lacks {counted(lost, 'report')}, and probably the lines of that time", "unknown")
+    for source, path, cause in host.latest.obstacles:
+        yield Finding(name, source, path, cause, "missing")
+    by_file = defaultdict(list)
+    for entry in host.entries:
+        by_file[entry.id].append(entry)
+    for entries in by_file.values():
+        yield from of_file(name, entries, due)
+
+
+def rows_of(name: str, host: HostLedger) -> Iterator[Dict[str, Any]]:
+    """Of a part that has partly arrived, the bytes are estimated from its share of lines."""
+    under_way: Dict[str, int] = Counter()
+    for one in (one for one in host.entries if one.found < one.documents):
+        under_way[one.source] += max((one.end - one.start) * (one.documents - one.found) // one.documents, 1)
+    for source, total in host.latest.sources.items():
+        yield {"host": name, "source": source, **total, "waiting": total["waiting"] + under_way[source]}
+
+
+def account(ledger: Ledger, hosts: List[str], due: int) -> Dict[str, Any]:
+    """Lines whose report has arrived before `due` must be in the index."""
+    findings: List[Finding] = []
+    rows: List[Dict[str, Any]] = []
+    for name in hosts:
+        if name in ledger.hosts:
+            findings += of_host(name, ledger.hosts[name], due)
+            rows += rows_of(name, ledger.hosts[name])
+        else:
+            findings.append(Finding(name, "", "", "has sent no report, so its files are unknown", "unknown"))
+    return summary(rows, findings)
+
+
+def summary(rows: List[Dict[str, Any]], findings: List[Finding]) -> Dict[str, Any]:
+    unknown = {one.host for one in findings if one.kind == "unknown"}
+    incomplete = Counter(source for _, source, _ in {one[:3] for one in findings if one.kind == "missing"})
+    sources: Dict[str, Any] = defaultdict(Counter)
+    for row in rows:
+        sums = {key: row[key] for key in ("files", "bytes", "waiting")}
+        sources[row["source"]].update(sums, hosts=1, unknown_hosts=int(row["host"] in unknown))
+    findings = sorted(set(findings), key=lambda one: (one.kind == "note", one))
+    return {
+        "sources": [{"source": name, **sources[name], "incomplete": incomplete[name]} for name in sorted(sources)],
+        "hosts": sorted(rows, key=lambda row: -row["waiting"])[:MOST_ROWS],
+        "findings": [one._asdict() for one in findings[:MOST_FINDINGS]],
+        "further_findings": len(findings[MOST_FINDINGS:]),
+    }

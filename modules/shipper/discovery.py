@@ -1,0 +1,217 @@
+"""Tells for each file that the sources match whether it is a known one, a copy of one, or new."""
+
+import os
+import resource
+import time
+from collections import defaultdict
+from contextlib import suppress
+from typing import IO, Dict, Iterator, List, NamedTuple, Optional, Tuple
+
+from collector_positions import CollectorPosition
+from followed_file import SAMPLE, FollowedFile, Record, digest_of, open_regular, size_of, unread_loss
+from log_files import COMPRESSED, Inode, inode_of
+from rotation import Neighbours, earlier_paths
+from source import Source
+
+# Most seconds from the end of a copy until the truncation of its original is noticed.
+COPY_AGE = 30
+
+
+class Match(NamedTuple):
+    source: Source
+    path: str
+
+
+class Discovery:
+    """One comparison. It adds new files to `files`; `touched` has those whose record it has changed."""
+
+    def __init__(self, sources: Dict[str, Source], files: Dict[str, FollowedFile], now: float) -> None:
+        self.sources, self.files, self.now = sources, files, now
+        self.open = {one.inode: one for one in files.values() if one.file}
+        self.touched: List[FollowedFile] = []
+        self.new: List[FollowedFile] = []
+        self.neighbours = Neighbours()
+        self.matches: Dict[Inode, Match] = {}
+        for source in sources.values():
+            for path, status in source.matches.files.items():
+                first = self.matches.get(inode_of(status))
+                if not first or (first.source is source and os.path.islink(first.path)):
+                    self.matches[inode_of(status)] = Match(source, path)
+
+    def run(self) -> None:
+        self.find_by_inode()
+        for followed in list(self.files.values()):
+            if followed.file and followed.inode not in self.matches:
+                self.find_replacement(followed)
+        orphans = [one for one in self.files.values() if not one.file and one.record.ended is None]
+        # An equal copy must not be taken from the file that it belongs to.
+        orphans = [one for one in orphans if not self.find_renamed(one)]
+        for orphan in orphans:
+            if not self.find_copy(orphan):
+                self.give_up(orphan)
+        self.note_names()
+        self.add_new_files()
+
+    def unknown(self) -> List[Tuple[Inode, Match]]:
+        matches = self.matches.items()
+        return [(inode, one) for inode, one in matches if inode not in self.open and one.source.is_followed]
+
+    def opened(self, paths: List[str]) -> Iterator[IO[bytes]]:
+        """Those that can be read, and are not followed yet."""
+        for path in (path for path in paths if not path.endswith(COMPRESSED)):
+            with suppress(OSError):
+                file = open_regular(path)
+                if inode_of(os.fstat(file.fileno())) not in self.open:
+                    yield file
+
+    def attach(self, followed: FollowedFile, file: IO[bytes]) -> None:
+        was = followed.inode if followed.file else None
+        followed.attach(file, self.now)
+        if was:
+            del self.open[was]
+        self.open[followed.inode] = self.files[followed.record.id] = followed
+        self.touched.append(followed)
+
+    def goes_on_in(self, followed: FollowedFile, paths: List[str]) -> bool:
+        for file in self.opened(paths):
+            with suppress(OSError):
+                if followed.is_in(file):
+                    self.attach(followed, file)
+                    return True
+        return False
+
+    def find_by_inode(self) -> None:
+        """After a start, or when a file system is back. The number of its device may be another one."""
+        paths = defaultdict(list)
+        for (_, number), match in self.unknown():
+            paths[number].append(match.path)
+        for followed in reversed(list(self.files.values())):
+            if not followed.file and followed.record.inode in paths:
+                self.goes_on_in(followed, paths[followed.record.inode])
+
+    def find_replacement(self, followed: FollowedFile) -> None:
+        """rsync and editors put a longer copy in the place of a file."""
+        with suppress(OSError):
+            status = os.fstat(followed.file.fileno()) if followed.file else None
+            if status and not status.st_nlink and followed.unmatched_since is None and followed.read(0, self.now):
+                if os.path.getsize(followed.record.path) >= status.st_size > 0:
+                    self.goes_on_in(followed, [followed.record.path])
+
+    def find_renamed(self, orphan: FollowedFile) -> bool:
+        record = orphan.record
+        paths = self.neighbours.renamed(record.path, record.inode)
+        # An empty file is the beginning of any other, which may have got its inode.
+        return self.goes_on_in(orphan, [one for one in paths if record.size or record.path in earlier_paths(one)])
+
+    def find_copy(self, orphan: FollowedFile) -> bool:
+        """logrotate's `copytruncate` makes the copy first."""
+        record = orphan.record
+        rotated = self.neighbours.rotated(record.path)
+        if record.size and self.goes_on_in(orphan, [*rotated, record.path]):
+            return True
+        # The copy lacks what was written just before the truncation.
+        for file in self.opened(rotated):
+            with suppress(OSError):
+                beginning, unread = os.pread(file.fileno(), SAMPLE, 0), orphan.unread
+                status = os.fstat(file.fileno())
+                is_fresh = time.time() - status.st_ctime < COPY_AGE
+                if is_fresh and 0 < status.st_size < record.size and orphan.beginning.startswith(beginning):
+                    self.attach(orphan, file)
+                    self.note_loss(record, unread_loss("was truncated after its copy", unread - orphan.unread))
+                    return True
+        return False
+
+    def note_loss(self, like: Record, loss: Optional[str]) -> None:
+        if loss:
+            lost = FollowedFile(Record(like.source, like.path, ended=time.time(), loss=loss))
+            self.files[lost.record.id] = lost
+            self.touched.append(lost)
+
+    def give_up(self, orphan: FollowedFile) -> None:
+        if orphan.record.inode:
+            orphan.record.doubt = "went away while the shipper did not watch it; it may have had further lines"
+        orphan.end("went away" if orphan.record.inode else "was overwritten")
+        self.touched.append(orphan)
+
+    def note_names(self) -> None:
+        for inode, followed in self.open.items():
+            match, record = self.matches.get(inode), followed.record
+            if match and match.source.is_followed:
+                followed.unmatched_since = None
+                if (record.source, record.path) != (match.source.id, match.path):
+                    record.source, record.path = match.source.id, match.path
+                    self.touched.append(followed)
+            elif followed.unmatched_since is None:
+                followed.unmatched_since = self.now
+                self.touched.append(followed)
+
+    def add_new_files(self) -> None:
+        known = {one.record.path: one for one in self.open.values() if one.unmatched_since is None}
+        # Each file may need a second descriptor for its handover.
+        most = resource.getrlimit(resource.RLIMIT_NOFILE)[0] // 2 - 50
+        for inode, (source, path) in self.unknown():
+            if len(self.open) >= most and source.is_reported:
+                source.matches.unreadable[path] = f"the shipper follows {most:,} files already"
+                continue
+            try:
+                file = open_regular(path)
+                originals = (known[earlier] for earlier in earlier_paths(path) if earlier in known)
+                if inode_of(os.fstat(file.fileno())) == inode and not any(may_be_copy(file, one) for one in originals):
+                    self.add(source, path, file)
+            except FileNotFoundError:
+                pass
+            except OSError as error:
+                source.matches.unreadable[path] = error.strerror
+
+    def add(self, source: Source, path: str, file: IO[bytes]) -> None:
+        followed = FollowedFile(Record(source.id, path, salt=None if source.is_reported else ""))
+        self.attach(followed, file)
+        self.new.append(followed)
+        age = time.time() - os.fstat(file.fileno()).st_mtime
+        if source.ignore_older is not None and age * 1000 > source.ignore_older:
+            followed.record.delivered = followed.record.reported = followed.record.size
+
+    def add_rotated_since(self, stopped: float, source: Source) -> None:
+        """Finds files that were begun and rotated while the shipper did not run, under names that no source has."""
+        current = {one.record.path for one in self.new if one.record.source == source.id}
+        current |= {one.record.path for one in self.touched if one.record.source == source.id and one.record.doubt}
+        for path in sorted(current):
+            for rotated in self.neighbours.rotated(path):
+                with suppress(OSError):
+                    status = os.stat(rotated)
+                    if status.st_mtime <= stopped or source.excluded(rotated) or inode_of(status) in self.matches:
+                        continue
+                    if rotated.endswith(COMPRESSED):
+                        self.note_loss(Record(source.id, rotated), "was compressed before the shipper had read it")
+                    for file in self.opened([rotated]):
+                        self.add(source, path, file)
+        self.note_names()
+
+    def inherit(self, source: Source, positions: List[CollectorPosition]) -> None:
+        """Goes on where the Collector has stopped. Of files that begin alike it has read only the one that it names."""
+        unused = {one for one in positions if one.first_bytes}
+        by_path = defaultdict(list)
+        for position in unused:
+            by_path[position.path].append(position)
+        for needs_same_path in (True, False):
+            for followed in self.new:
+                record = followed.record
+                if record.source != source.id or not followed.file or record.delivered:
+                    continue
+                beginning = os.pread(followed.file.fileno(), 1 << 16, 0)
+                candidates = unused.intersection(by_path[record.path]) if needs_same_path else unused
+                fitting = [one for one in candidates if beginning.startswith(one.first_bytes)]
+                if fitting:
+                    best = max(fitting, key=lambda one: (len(one.first_bytes), one.offset))
+                    unused.difference_update(one for one in fitting if one.path == best.path)
+                    # Without a salt its lines keep the ids that the Collector gives them.
+                    record.salt = ""
+                    record.delivered = record.reported = best.offset if best.offset <= record.size else 0
+
+
+def may_be_copy(file: IO[bytes], original: FollowedFile) -> bool:
+    """If the original has just been truncated, the next comparison decides."""
+    if not original.file:
+        return False
+    size = size_of(file)
+    return digest_of(file, size) == digest_of(original.file, size) or not original.is_in(original.file)

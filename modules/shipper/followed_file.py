@@ -1,0 +1,188 @@
+"""One log file from its first byte to its deletion, under all its names. An overwritten file is another one."""
+
+import hashlib
+import os
+import stat
+import time
+from contextlib import suppress
+from dataclasses import dataclass, field
+from typing import IO, NamedTuple, Optional
+
+from entries import EntryFormat
+from handover import Handover, Origin
+from log_files import inode_of, shown
+
+# A file is recognised by this many bytes at its beginning, and as many before the end that it had.
+SAMPLE = 4096
+
+
+@dataclass
+class Record:
+    """What is saved of a file. Offsets are in bytes, and times in seconds since 1970."""
+
+    source: str
+    # The last name under which its source matched it.
+    path: str
+    id: str = field(default_factory=lambda: os.urandom(8).hex())
+    # 0 once its content is known to be gone.
+    inode: int = 0
+    size: int = 0
+    digest: str = ""
+    delivered: int = 0
+    reported: int = 0
+    # Those between `reported` and `delivered`.
+    documents: int = 0
+    # Tells its lines without a time from equal ones in other files of that name. `None` before its first line.
+    salt: Optional[str] = None
+    ended: Optional[float] = None
+    # Why lines are lost, and why that is unknown.
+    loss: Optional[str] = None
+    doubt: Optional[str] = None
+
+
+class Part(NamedTuple):
+    """Lines that the Collector has not delivered yet."""
+
+    handover: Handover
+    length: int
+    documents: int
+    since: float
+
+
+def open_regular(path: str) -> IO[bytes]:
+    """A pipe may have taken the place of the file since it was listed."""
+    file = open(path, "rb", 0, opener=lambda name, flags: os.open(name, flags | os.O_NONBLOCK | os.O_NOCTTY))
+    if not stat.S_ISREG(os.fstat(file.fileno()).st_mode):
+        file.close()
+        raise FileNotFoundError(path)
+    return file
+
+
+def size_of(file: IO[bytes]) -> int:
+    return os.fstat(file.fileno()).st_size
+
+
+def digest_of(file: IO[bytes], size: int) -> str:
+    """Of the file as it was when it had this size."""
+    length = min(size, SAMPLE)
+    samples = os.pread(file.fileno(), length, 0) + os.pread(file.fileno(), length, size - length)
+    return hashlib.sha256(samples).hexdigest()[:24] if size else ""
+
+
+def unread_loss(what: str, count: int) -> Optional[str]:
+    return f"{what} with {count:,} unread {'byte' if count == 1 else 'bytes'}" if count > 0 else None
+
+
+class FollowedFile:
+    """Its bytes are, in this order: delivered, in `part`, in `buffer`, and unread."""
+
+    def __init__(self, record: Record) -> None:
+        self.record = record
+        self.file: Optional[IO[bytes]] = None
+        self.inode = (0, 0)
+        self.part: Optional[Part] = None
+        self.buffer = b""
+        # Its first bytes, if it has changed in this process's time.
+        self.beginning = b""
+        self.stamp = (-1, -1)
+        # Readings of the monotonic clock.
+        self.changed = 0.0
+        self.unmatched_since: Optional[float] = None
+        # Why it can't be read at the moment.
+        self.error: Optional[str] = None
+
+    @property
+    def held(self) -> int:
+        return len(self.buffer) + (self.part.length if self.part else 0)
+
+    @property
+    def unread(self) -> int:
+        return max(self.record.size - self.record.delivered - self.held, 0)
+
+    @property
+    def waiting(self) -> int:
+        return self.held + (self.unread if self.file else 0)
+
+    def is_in(self, file: IO[bytes]) -> bool:
+        return digest_of(file, self.record.size) == self.record.digest
+
+    def attach(self, file: IO[bytes], now: float) -> None:
+        """Goes on in a file that has its content."""
+        status = os.fstat(file.fileno())
+        digest = digest_of(file, status.st_size)
+        self.close()
+        self.file, self.inode, self.changed, self.unmatched_since = file, inode_of(status), now, None
+        self.stamp = (status.st_size, status.st_ctime_ns)
+        record = self.record
+        record.inode, record.size, record.digest = status.st_ino, status.st_size, digest
+        record.ended = record.loss = record.doubt = None
+
+    def close(self) -> None:
+        if self.file:
+            self.file.close()
+        self.file = None
+
+    def end(self, cause: str) -> None:
+        """Its unread bytes are lost, unless it has an inode and comes back."""
+        record = self.record
+        record.ended, record.loss = time.time(), unread_loss(cause, self.unread)
+        if not record.inode:
+            record.size -= self.unread
+
+    def has_changed(self) -> bool:
+        if not self.file:
+            return False
+        try:
+            status = os.fstat(self.file.fileno())
+        except OSError:
+            return True
+        return (status.st_size, status.st_ctime_ns) != self.stamp
+
+    def read(self, most: int, now: float) -> bool:
+        """Notes how the file has grown, and adds to the buffer. Returns whether it still has its earlier content."""
+        if not self.file:
+            return True
+        record, descriptor = self.record, self.file.fileno()
+        status = os.fstat(descriptor)
+        size = status.st_size
+        digest, beginning = digest_of(self.file, size), os.pread(descriptor, SAMPLE, 0)
+        if record.delivered + self.held == 0 and beginning.startswith(b"\0"):
+            record.delivered = record.reported = end_of_hole(descriptor)
+        start = record.delivered + self.held
+        data = os.pread(descriptor, max(min(most, size - start), 0), start)
+        # Both are checked last: the file may be overwritten at any moment.
+        if size < record.size or not self.is_in(self.file):
+            return False
+        if size_of(self.file) < size or digest_of(self.file, size) != digest:
+            return True
+        if size > record.size:
+            self.changed, self.beginning = now, beginning
+        record.size, record.digest, self.stamp = size, digest, (size, status.st_ctime_ns)
+        self.buffer += data
+        return True
+
+    def hand_over(self, folder: str, form: EntryFormat, now: float) -> None:
+        """One part at a time, so that the lines of a file stay in order."""
+        is_final = not self.file or (not self.unread and now - self.changed >= form.patience)
+        cut, record = form.cut(self.buffer, is_final), self.record
+        if cut.length:
+            origin = Origin(record.id, shown(record.path), record.delivered, record.salt or "")
+            self.part = Part(Handover(folder, origin, cut.text), cut.length, cut.documents, now)
+            self.buffer = self.buffer[cut.length :]
+
+    def note_delivery(self) -> bool:
+        if not self.part or not self.part.handover.is_delivered():
+            return False
+        self.record.delivered += self.part.length
+        self.record.documents += self.part.documents
+        self.part = None
+        return True
+
+
+def end_of_hole(descriptor: int) -> int:
+    """A program that does not append goes on at its old offset after a truncation. The bytes before it read as NUL."""
+    start = 0
+    with suppress(OSError):
+        start = os.lseek(descriptor, 0, os.SEEK_DATA)
+    block = os.pread(descriptor, 1 << 20, start)
+    return start + len(block) - len(block.lstrip(b"\0"))

@@ -1,0 +1,204 @@
+"""Follows the files of all sources, and hands their new lines to the Collector."""
+
+import errno
+import hashlib
+import os
+import time
+from collections import Counter
+from dataclasses import asdict
+from typing import Any, Dict, Iterable, List, Set
+
+from collector_positions import CollectorPosition
+from discovery import Discovery
+from followed_file import FollowedFile, Record
+from rotation import family_of
+from source import Source
+
+MIB = 1 << 20
+# Bytes in memory: what a source may always hold, what all hold before that is the limit, and the most in one buffer.
+HELD_BY_SOURCE, HELD_BY_ALL, LARGEST_BUFFER = MIB, 32 * MIB, 4 * MIB
+# Quiet files take turns; one step looks at this many.
+CHECKED_AT_ONCE = 300
+# A search may take a twentieth of the time.
+SEARCH_PAUSE = 20
+
+# Seconds after its last change in which every step looks at a file, and in which a renamed one stays open.
+LIVELY_FOR = 60
+# An open file keeps its disk space. Seconds until a deleted one is closed: when it was read, and at the latest.
+DELETED_READ, DELETED_UNREAD = 3, 300
+# Seconds for which a file is remembered after its end.
+REMEMBERED_FOR = 24 * 3600
+
+
+class Follower:
+    """`now` is always a reading of the monotonic clock."""
+
+    def __init__(self, sources: List[Source], records: Iterable[Record]) -> None:
+        self.sources = {source.id: source for source in sources}
+        self.files = {record.id: FollowedFile(record) for record in records}
+        # The ids of records that may differ from the saved ones.
+        self.unsaved: Set[str] = set()
+        self.forget(one for one in self.files.values() if not self.is_declared(one.record))
+        self.salts = {(family_of(one.record.path), one.record.salt) for one in self.files.values()}
+        # The files that each step looks at. One that got memory goes to the end.
+        self.lively: Dict[FollowedFile, None] = {}
+        self.unchecked: List[FollowedFile] = []
+        self.no_search_before = 0.0
+        # A crash would give such a file another salt, and double its lines.
+        self.has_unsaved_salt = False
+
+    def is_declared(self, record: Record) -> bool:
+        source = next((one for one in self.sources.values() if one.names(record.path)), None)
+        if source and source.is_followed and record.source in self.sources:
+            record.source = source.id
+            return True
+        return bool(record.loss and not record.inode) and record.source in self.sources
+
+    def start(self, stopped: Dict[str, float], inherited: Dict[str, List[CollectorPosition]], now: float) -> None:
+        """`stopped` has the last time at which each source was followed."""
+        self.forget(one for one in self.files.values() if one.record.source in inherited)
+        for followed in self.files.values():
+            # The lines that were only in memory.
+            if followed.record.ended is not None and not followed.record.inode and followed.unread:
+                followed.end("went away")
+        discovery = self.discover(list(self.sources.values()), now)
+        for source in self.sources.values():
+            if source.id in inherited:
+                discovery.inherit(source, inherited[source.id])
+            elif source.id in stopped:
+                discovery.add_rotated_since(stopped[source.id], source)
+        self.wake(discovery.touched)
+
+    def step(self, now: float) -> None:
+        self.note_deliveries(now)
+        self.unchecked = self.unchecked or [one for one in self.files.values() if one.file]
+        self.wake([one for one in self.unchecked[-CHECKED_AT_ONCE:] if one.has_changed()])
+        del self.unchecked[-CHECKED_AT_ONCE:]
+        self.read_all(now)
+        if self.search(now):
+            self.read_all(now)
+        for followed in list(self.lively):
+            self.attend(followed, now)
+
+    def has_backlog(self) -> bool:
+        return any(one.waiting > MIB for one in self.lively)
+
+    def wake(self, files: List[FollowedFile]) -> None:
+        self.lively.update(dict.fromkeys(files))
+        self.unsaved.update(one.record.id for one in files)
+
+    def note_deliveries(self, now: float) -> None:
+        for followed in self.lively:
+            if followed.note_delivery():
+                self.sources[followed.record.source].last_delivery = now
+                self.unsaved.add(followed.record.id)
+
+    def search(self, now: float) -> bool:
+        """Returns whether it has searched."""
+        with_orphans = {one.record.source for one in self.lively if not one.file and one.record.ended is None}
+        if now < self.no_search_before and not with_orphans:
+            return False
+        began = time.process_time()
+        due = [one for one in self.sources.values() if one.id in with_orphans or one.needs_search(now)]
+        if due:
+            self.wake(self.discover(due, now).touched)
+            oldest = time.time() - REMEMBERED_FOR
+            ended = (one for one in self.files.values() if one.record.ended and one.record.ended < oldest)
+            for record in self.forget(one for one in ended if one not in self.lively and not one.record.loss):
+                self.salts.discard((family_of(record.path), record.salt))
+        self.no_search_before = now + (time.process_time() - began) * SEARCH_PAUSE
+        return bool(due)
+
+    def discover(self, due: List[Source], now: float) -> Discovery:
+        for source in due:
+            source.search(now)
+        discovery = Discovery(self.sources, self.files, now)
+        discovery.run()
+        return discovery
+
+    def forget(self, files: Iterable[FollowedFile]) -> List[Record]:
+        records = [self.files.pop(one.record.id).record for one in list(files)]
+        self.unsaved.update(record.id for record in records)
+        return records
+
+    def read_all(self, now: float) -> None:
+        held: Dict[str, int] = Counter()
+        for followed in self.lively:
+            held[followed.record.source] += followed.held
+        for followed in list(self.lively):
+            source, before = self.sources[followed.record.source], followed.held
+            room = max(HELD_BY_SOURCE - held[source.id], HELD_BY_ALL - sum(held.values()))
+            if followed.buffer and not followed.part:
+                # An entry frees its memory only when it is whole.
+                room = max(room, source.format.longest - len(followed.buffer))
+            room = min(room, LARGEST_BUFFER - len(followed.buffer))
+            if followed.has_changed() or (followed.file and followed.unread and room > 0):
+                self.read(followed, room, now)
+            if followed.held > before:
+                held[source.id] += followed.held - before
+                self.lively[followed] = self.lively.pop(followed)
+
+    def read(self, followed: FollowedFile, most: int, now: float) -> None:
+        self.unsaved.add(followed.record.id)
+        try:
+            followed.error = None
+            if not followed.read(most, now):
+                followed.close()
+                followed.record.inode = 0
+        except OSError as error:
+            followed.error = error.strerror
+            if error.errno in (errno.ESTALE, errno.ENOENT, errno.ENOTCONN):
+                followed.close()
+
+    def attend(self, followed: FollowedFile, now: float) -> None:
+        record, source = followed.record, self.sources[followed.record.source]
+        if not followed.file and record.ended is None:
+            # The next search tells whether it goes on in a copy.
+            return
+        self.release(followed, now)
+        if followed.buffer and not followed.part:
+            if record.salt is None:
+                record.salt = self.new_salt(followed)
+            try:
+                followed.hand_over(source.folder, source.format, now)
+                followed.error = None
+            except OSError as error:
+                followed.error = f"{source.folder}: {error.strerror}"
+        has_grown = followed.beginning and now - followed.changed < LIVELY_FOR
+        is_watched = has_grown or followed.error or followed.unmatched_since is not None
+        if not followed.waiting and not (followed.file and is_watched):
+            followed.beginning = b""
+            del self.lively[followed]
+
+    def release(self, followed: FollowedFile, now: float) -> None:
+        """Closes a file that no source matches, once its writer has had time to open the next one."""
+        if not followed.file or followed.unmatched_since is None:
+            return
+        try:
+            is_deleted = not os.fstat(followed.file.fileno()).st_nlink
+        except OSError:
+            is_deleted = True
+        quiet = now - max(followed.changed, followed.unmatched_since)
+        if is_deleted:
+            is_due = now - followed.unmatched_since >= DELETED_UNREAD if followed.unread else quiet >= DELETED_READ
+        else:
+            is_due = not followed.waiting and quiet >= LIVELY_FOR
+        if is_due:
+            followed.close()
+            record = followed.record
+            record.inode = 0 if is_deleted else record.inode
+            followed.end("was deleted")
+            self.unsaved.add(record.id)
+
+    def new_salt(self, followed: FollowedFile) -> str:
+        """It follows from the first line, so the file gets the same one after a loss of the positions."""
+        family = family_of(followed.record.path)
+        salt = hashlib.sha256(followed.buffer[:200].partition(b"\n")[0]).hexdigest()[:8]
+        if (family, salt) in self.salts:
+            salt, self.has_unsaved_salt = followed.record.id[:8], True
+        self.salts.add((family, salt))
+        return salt
+
+    def take_changes(self) -> Dict[str, Any]:
+        changed, self.unsaved, self.has_unsaved_salt = self.unsaved, set(), False
+        return {key: asdict(self.files[key].record) if key in self.files else None for key in changed}

@@ -1,0 +1,189 @@
+"""Finds the files of a shipper's sources. As a program it prints what they match, as JSON.
+
+    python3 - SOURCES <log_files.py
+
+Plans run it on hosts that have no shipper yet, so it imports no other file of the module.
+"""
+
+import errno
+import json
+import os
+import re
+import stat
+import sys
+from functools import lru_cache
+from typing import Any, Dict, Iterator, List, NamedTuple, Optional, Pattern, Set, Tuple
+
+# The device and the number.
+Inode = Tuple[int, int]
+
+COMPRESSED = (".gz", ".bz2", ".xz", ".zst", ".lz4", ".zip", ".Z")
+TOKEN = re.compile(r"\\.|\[[!^]?(?:\\.|[^\]\\])+\]|/\*\*(?=/|$)|\*+|.", re.DOTALL)
+# Most paths in each list of the output.
+MOST_NAMED = 100
+
+
+def alternatives(glob: str) -> List[str]:
+    """`a.{log,txt}` stands for two globs."""
+    braces = re.search(r"(?<!\\)[{]([^{}]*)[}]", glob)
+    if not braces:
+        return [glob]
+    before, after = glob[: braces.start()], glob[braces.end() :]
+    return [one for choice in braces[1].split(",") for one in alternatives(before + choice + after)]
+
+
+def translated(token: str) -> str:
+    if token == "/**":
+        return "(?:/[^/]+)*"
+    if token[0] in "*?":
+        return "[^/]*" if token[0] == "*" else "[^/]"
+    if token[0] == "[" and len(token) > 1:
+        is_negated = token[1] in "!^"
+        members = re.findall(r"\\.|.", token[2 if is_negated else 1 : -1])
+        return "[" + "^" * is_negated + "".join(one if one == "-" else re.escape(one[-1]) for one in members) + "]"
+    return re.escape(token[-1])
+
+
+@lru_cache(maxsize=None)
+def pattern_of(*globs: str) -> Pattern[str]:
+    """The globs mean what they mean to the Collector: `*` also matches a leading dot."""
+    plain = (os.path.normpath(one) for glob in globs for one in alternatives(glob))
+    return re.compile("|".join("".join(map(translated, TOKEN.findall(glob))) for glob in plain))
+
+
+def inode_of(status: os.stat_result) -> Inode:
+    return status.st_dev, status.st_ino
+
+
+def shown(path: str) -> str:
+    """A name need not be UTF-8."""
+    return os.fsencode(path).decode(errors="replace")
+
+
+class Matches(NamedTuple):
+    files: Dict[str, os.stat_result]
+    # The cause for each path that can't be examined.
+    unreadable: Dict[str, str]
+    # Folders, pipes and the like, each with its kind.
+    others: Dict[str, str]
+    # The result holds while these folders have these stamps.
+    folders: Dict[str, Optional[int]]
+
+
+def stamp_of(folder: str) -> Optional[int]:
+    try:
+        return os.stat(folder).st_ctime_ns
+    except OSError:
+        return None
+
+
+class Search:
+    """One walk through the folders. It opens no file, so a pipe can't stop it."""
+
+    def __init__(self, exclude: List[str]) -> None:
+        self.excluded = pattern_of(*exclude)
+        self.matches = Matches({}, {}, {}, {})
+        self.listings: Dict[str, List["os.DirEntry[str]"]] = {}
+
+    def find(self, include: List[str]) -> Matches:
+        for glob in (one for written in include for one in alternatives(written)):
+            steps = os.path.normpath(glob).strip("/").split("/")
+            for path in self.walk("/", steps + ["*"] * (steps[-1] == "**"), set()):
+                self.add(path)
+        return self.matches
+
+    def add(self, path: str) -> None:
+        if self.excluded.fullmatch(path):
+            return
+        if path.endswith(COMPRESSED):
+            self.matches.others[path] = "compressed"
+            return
+        try:
+            status = os.stat(path)
+        except OSError as error:
+            self.note(path, error)
+            return
+        if stat.S_ISREG(status.st_mode):
+            self.matches.files[path] = status
+        else:
+            self.matches.others[path] = "a folder" if stat.S_ISDIR(status.st_mode) else "no regular file"
+
+    def walk(self, folder: str, steps: List[str], visited: Set[Tuple[str, int]]) -> Iterator[str]:
+        if not steps:
+            yield folder
+        elif steps[0] == "**":
+            # Links may form a circle.
+            place = (os.path.realpath(folder), len(steps))
+            if place not in visited:
+                visited.add(place)
+                yield from self.walk(folder, steps[1:], visited)
+                for entry in filter(is_folder, self.entries(folder)):
+                    yield from self.walk(entry.path, steps, visited)
+        elif re.search(r"[*?[\\]", steps[0]):
+            fits = pattern_of(steps[0]).fullmatch
+            for entry in self.entries(folder):
+                if fits(entry.name) and (len(steps) == 1 or is_folder(entry)):
+                    yield from self.walk(entry.path, steps[1:], visited)
+        else:
+            if len(steps) == 1:
+                self.matches.folders.setdefault(folder, stamp_of(folder))
+            yield from self.walk(os.path.join(folder, steps[0]), steps[1:], visited)
+
+    def entries(self, folder: str) -> List["os.DirEntry[str]"]:
+        if folder not in self.listings:
+            self.matches.folders.setdefault(folder, stamp_of(folder))
+            self.listings[folder] = []
+            try:
+                self.listings[folder] = sorted(os.scandir(folder), key=lambda entry: entry.name)
+            except OSError as error:
+                self.note(folder, error)
+        return self.listings[folder]
+
+    def note(self, path: str, error: OSError) -> None:
+        is_excluded = self.excluded.fullmatch(path) or self.excluded.fullmatch(path + "/*")
+        if error.errno not in (errno.ENOENT, errno.ENOTDIR, errno.ELOOP) and not is_excluded:
+            self.matches.unreadable[path] = error.strerror
+
+
+def is_folder(entry: "os.DirEntry[str]") -> bool:
+    return os.path.isdir(entry.path) if entry.is_symlink() else entry.is_dir()
+
+
+def why_nothing(glob: str, matches: Matches) -> Optional[str]:
+    """Why a glob as the user wrote it reads no file; `None` if it reads one, or if that is unknown."""
+    fits = pattern_of(glob).fullmatch
+    if matches.unreadable or any(map(fits, matches.files)):
+        return None
+    if ",/" in alternatives(glob)[0]:
+        return f"has a comma; separate paths with a blank: {glob}"
+    kind = matches.others.get(os.path.normpath(glob))
+    if kind == "a folder":
+        return f"names a folder; write {glob.rstrip('/')}/*.log"
+    return f"names a file that is {kind}: {glob}" if kind else f"matches no file: {glob}"
+
+
+def survey(sources: List[Dict[str, Any]]) -> Iterator[Dict[str, Any]]:
+    taken: Set[Inode] = set()
+    for source in sources:
+        matches = Search(source["exclude"]).find(source["include"])
+        sizes = {inode_of(one): one.st_size for one in matches.files.values() if inode_of(one) not in taken}
+        taken.update(sizes)
+        unreadable = [*matches.unreadable, *(path for path in matches.files if is_forbidden(path))]
+        unmatched = list(filter(None, (why_nothing(glob, matches) for glob in source["written"])))
+        if source["written"] and matches.files and not sizes:
+            unmatched.append("matches only files of an earlier `logs` line")
+        yield {
+            **{key: source[key] for key in ("host", "line", "is_followed")},
+            "files": len(sizes),
+            "bytes": sum(sizes.values()),
+            "unreadable": [f"{source['host']}:{shown(path)}" for path in sorted(unreadable)[:MOST_NAMED]],
+            "unmatched": [f'{source["host"]}: logs "{source["line"]}" {why}' for why in unmatched],
+        }
+
+
+def is_forbidden(path: str) -> bool:
+    return not os.access(path, os.R_OK) and os.path.exists(path)
+
+
+if __name__ == "__main__":
+    json.dump(list(survey(json.loads(sys.argv[1]))), sys.stdout)

@@ -1,0 +1,54 @@
+"""The names that rotations give a file."""
+
+import os
+import re
+from collections import defaultdict
+from contextlib import suppress
+from typing import Dict, List, Set
+
+from log_files import COMPRESSED, Search
+
+# `a.log.1`, `a.log-20260131`, `a.log.old`, `a.1.log`, `a__2026-01-31_20-15.log`.
+SUFFIX = re.compile(r"[-._]+(?:\d[-._:T\d]*|old|bak)((?:\.[A-Za-z]\w*)?)")
+SUBFOLDERS = ("old", "archive", "archived", "rotated")
+
+
+def earlier_paths(path: str) -> Set[str]:
+    """The paths of which this one may be the rotated file."""
+    folder, name = os.path.split(os.path.splitext(path)[0] if path.endswith(COMPRESSED) else path)
+    suffixes = filter(None, (SUFFIX.fullmatch(name, at.start()) for at in re.finditer("[-._]", name)))
+    names = {name[: suffix.start()] + suffix[1] for suffix in suffixes} | {name}
+    folders = {folder, os.path.dirname(folder)} if os.path.basename(folder) in SUBFOLDERS else {folder}
+    return {os.path.join(place, earlier) for place in folders for earlier in names} - {path}
+
+
+def family_of(path: str) -> str:
+    """The same for a file and its rotated ones."""
+    return min(earlier_paths(path) | {path}, key=lambda one: (len(one), one))
+
+
+class Neighbours:
+    """The files near others, whether a source matches them or not. Each folder is listed once."""
+
+    def __init__(self) -> None:
+        self.listed: Set[str] = set()
+        self.by_inode: Dict[int, List[str]] = defaultdict(list)
+        self.by_earlier_path: Dict[str, List[str]] = defaultdict(list)
+
+    def rotated(self, path: str) -> List[str]:
+        self.list_around(path)
+        return self.by_earlier_path[path]
+
+    def renamed(self, path: str, inode: int) -> List[str]:
+        self.list_around(path)
+        return self.by_inode[inode]
+
+    def list_around(self, path: str) -> None:
+        folder = os.path.dirname(path)
+        for place in sorted({folder, *(os.path.join(folder, name) for name in SUBFOLDERS)} - self.listed):
+            self.listed.add(place)
+            for entry in Search([]).entries(place):
+                with suppress(OSError):
+                    self.by_inode[entry.stat().st_ino].append(entry.path)
+                    for earlier in earlier_paths(entry.path):
+                        self.by_earlier_path[earlier].append(entry.path)

@@ -1,0 +1,46 @@
+"""A set of files with one format: a `logs` line, the logs of a role, or the heartbeats."""
+
+import os
+import time
+from typing import Any, Dict, Optional
+
+from entries import EntryFormat
+from log_files import Matches, Search, pattern_of, stamp_of
+
+# Seconds between two searches while no folder changes. New permissions of a file do not show in its folder.
+SEARCH_EVERY = 60
+# Two changes of a folder within this many seconds may leave the same stamp.
+STAMP_PRECISION = 2
+
+
+class Source:
+    def __init__(self, settings: Dict[str, Any], handover_folder: str) -> None:
+        self.id: str = settings["id"]
+        self.name: str = settings["name"]
+        self.include, self.exclude = settings["include"], settings["exclude"]
+        self.included, self.excluded = pattern_of(*self.include).fullmatch, pattern_of(*self.exclude).fullmatch
+        # Otherwise the Collector reads its files, and no later source may.
+        self.is_followed: bool = settings["is_followed"]
+        # Heartbeats have their own count.
+        self.is_reported = self.name != "heartbeat"
+        self.ignore_older: Optional[int] = settings["ignore_older"]
+        self.format = EntryFormat(settings["entry"] if self.is_followed else None, settings["longest"])
+        self.folder = os.path.join(handover_folder, self.id)
+        self.matches = Matches({}, {}, {}, {})
+        # Readings of the monotonic clock.
+        self.next_search = 0.0
+        self.last_delivery = 0.0
+
+    def names(self, path: str) -> bool:
+        return bool(self.included(path)) and not self.excluded(path)
+
+    def needs_search(self, now: float) -> bool:
+        return now >= self.next_search or any(stamp_of(path) != was for path, was in self.matches.folders.items())
+
+    def search(self, now: float) -> None:
+        began = time.time()
+        self.matches = Search(self.exclude).find(self.include)
+        stamps = filter(None, self.matches.folders.values())
+        is_fresh = any(abs(began - stamp / 1e9) < STAMP_PRECISION for stamp in stamps)
+        # All sources search at the same moments, so that their files are compared once.
+        self.next_search = now + STAMP_PRECISION if is_fresh else (now // SEARCH_EVERY + 1) * SEARCH_EVERY

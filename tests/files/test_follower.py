@@ -1,0 +1,146 @@
+"""Which lines the follower hands over, and what it reports."""
+
+import os
+import random
+import shutil
+from unittest import mock
+
+from host import HostCase, numbered
+
+BANNER = numbered("banner", 600)
+
+
+class Following(HostCase):
+    def test_equal_files_are_both_read_and_links_and_pipes_are_not(self):
+        self.write("kern.log", BANNER)
+        self.write("syslog", BANNER)
+        os.mkfifo(self.logs / ".pipe")
+        os.symlink("syslog", self.logs / "current")
+        self.start("*")
+        self.assert_whole()
+        self.assertEqual({os.path.basename(path) for path in self.told("path")}, {"kern.log", "syslog"})
+        self.assertEqual(sum(self.told("documents")), 1200)
+
+    def test_each_run_of_an_overwritten_file_has_its_own_ids_and_its_last_line(self):
+        self.start()
+        for run, count in enumerate((20, 10, 30)):
+            self.write("app.log", BANNER + numbered(f"run{run}", count) + "no line end", "w")
+            self.run_for(4)
+        self.run_for(60)
+        self.assert_whole()
+        self.assertEqual(len(self.salts), 3)
+
+    def test_a_copy_that_lacks_the_last_lines_doubles_nothing(self):
+        self.write("app.log", BANNER)
+        self.start()
+        shutil.copy(self.logs / "app.log", self.logs / "app.log.1")
+        self.write("app.log", "after the copy\n")
+        self.run_for(5)
+        self.write("app.log", "after the truncation\n", "w")
+        self.assert_whole()
+
+    def test_a_longer_copy_in_the_place_of_a_file_continues_it(self):
+        self.write("app.log", BANNER)
+        self.start()
+        self.run_for(3)
+        shutil.copy(self.logs / "app.log", self.logs / "next")
+        self.write("next", "further\n")
+        os.rename(self.logs / "next", self.logs / "app.log")
+        self.assert_whole()
+
+    def test_the_hole_of_a_writer_that_does_not_append_is_no_line(self):
+        self.write("app.log", "")
+        os.truncate(self.logs / "app.log", 5_000_123)
+        self.write("app.log", "after the hole\n")
+        self.start()
+        self.assert_whole()
+
+    def test_an_old_file_is_read_from_its_end(self):
+        (self.logs / "app.log").write_text("old\n")
+        os.utime(self.logs / "app.log", (0, 0))
+        self.start(ignore_older=3_600_000)
+        self.write("app.log", "new\n")
+        self.assert_whole()
+
+    def test_an_entry_waits_for_the_next_one_or_for_a_pause(self):
+        self.write("app.log", "BEGIN a\n b\n\nBEGIN c\n")
+        self.start(entry="^(?:BEGIN)")
+        self.run_for(1)
+        self.write("app.log", " d\n")
+        self.run_for(5)
+        self.assertEqual(self.lines, ["BEGIN a\x1e b", "BEGIN c\x1e d"])
+
+    def test_lines_that_were_not_delivered_are_sent_after_a_crash(self):
+        self.write("app.log", BANNER)
+        self.start()
+        self.run_for(30, delivers=False)
+        self.start()
+        self.assert_whole()
+
+    def test_lines_go_on_while_positions_cannot_be_saved(self):
+        self.write("app.log", BANNER)
+        self.start()
+        with mock.patch("positions.write", side_effect=OSError("full")), self.assertLogs():
+            self.run_for(15)
+        self.assertEqual((len(self.lines), self.reports), (600, []))
+        self.assert_whole()
+
+    def test_a_backlog_that_is_overwritten_is_reported(self):
+        self.write("app.log", ("x" * 1023 + "\n") * 10_240)
+        self.start()
+        self.run_for(5, delivers=False)
+        self.write("app.log", "", "w")
+        self.run_for(25)
+        self.assertEqual(self.told("loss"), [f"was overwritten with {(10_240 - len(self.lines)) * 1024:,} unread bytes"])
+
+    def test_a_deleted_file_is_read_to_its_end_and_closed(self):
+        self.write("app.log", "first\n")
+        self.start()
+        self.run_for(100)
+        self.write("app.log", "last\n")
+        os.remove(self.logs / "app.log")
+        self.assert_whole()
+        self.assertFalse(any(one.file for one in self.work.follower.files.values()))
+
+    def test_a_file_that_goes_away_in_a_pause_is_reported(self):
+        self.write("app.log", BANNER)
+        self.start()
+        self.run_for(3)
+        self.stop()
+        os.remove(self.logs / "app.log")
+        self.start()
+        self.run_for(15)
+        self.assertEqual(len(self.told("doubt")), 1)
+
+    def test_a_file_that_is_no_longer_declared_is_not_read(self):
+        self.write("app.log", BANNER)
+        self.start()
+        self.run_for(3)
+        self.stop()
+        with open(self.logs / "app.log", "a") as file:
+            file.write("private\n")
+        self.start("other.log")
+        self.assert_whole()
+
+    def test_random_rotations_lose_and_double_nothing(self):
+        for seed in range(int(os.environ.get("ES_CLUSTER_SEEDS", 10))):
+            with self.subTest(seed=seed):
+                self.setUp()
+                self.rotate_at_random(random.Random(seed))
+
+    def rotate_at_random(self, chance):
+        current = self.logs / "app.log"
+        self.write("app.log", BANNER + "first\n")
+        self.start()
+        for event in range(20):
+            is_stopped = chance.random() < 0.3
+            if is_stopped:
+                self.stop()
+            self.write("app.log", numbered(f"before{event}", chance.randrange(30)))
+            rotated = self.logs / chance.choice(["app.log.%d", "app.%d.log", "app-%d.log"]).replace("%d", str(event))
+            chance.choice([os.rename, shutil.copy])(current, rotated)
+            self.write("app.log", chance.choice([BANNER, ""]) + f"after{event}\n", "w")
+            if is_stopped:
+                self.start()
+            self.run_for(chance.choice([3, 70]), delivers=chance.random() < 0.7)
+        self.assert_whole()

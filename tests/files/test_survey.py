@@ -1,0 +1,32 @@
+"""What globs match."""
+
+import os
+
+from host import HostCase
+from log_files import Search, survey
+
+
+class Surveying(HostCase):
+    def test_globs_mean_what_they_mean_to_the_collector(self):
+        for name in ("a.log", ".b.log", "c.txt", "d/e/f.log", "d/[g].log", "a.log.1.gz"):
+            self.write(name, "line\n")
+        os.symlink(self.logs, self.logs / "d/circle")
+        for glob, excluded, names in [
+            ("*", "c.*", ".b.log a.log"),
+            ("**/?.log", "none", "a.log d/e/f.log"),
+            ("**", "d/**", ".b.log a.log c.txt"),
+            ("[!a].{log,txt}", "none", "c.txt"),
+            (r"d/\[g\].log", "none", "d/[g].log"),
+        ]:
+            found = Search([f"{self.logs}/{excluded}"]).find([f"{self.logs}/{glob}"]).files
+            self.assertCountEqual([os.path.relpath(path, self.logs) for path in found], names.split(), glob)
+
+    def test_a_glob_that_reads_nothing_gets_its_cause(self):
+        self.write("app/a.log", "line\n")
+        os.mkfifo(self.logs / "pipe")
+        causes = {"typo": "matches no file", "app": "a folder", "app/a.log,/b.log": "a comma", "pipe": "no regular"}
+        for glob, cause in causes.items():
+            globs = [f"{self.logs}/app/*.log", f"{self.logs}/{glob}"]
+            [row] = survey([dict(host="h", line="app", is_followed=True, written=globs, include=globs, exclude=[])])
+            self.assertEqual((row["files"], row["bytes"], len(row["unmatched"])), (1, 5, 1))
+            self.assertIn(cause, row["unmatched"][0])

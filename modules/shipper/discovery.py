@@ -7,7 +7,6 @@ from collections import defaultdict
 from contextlib import suppress
 from typing import IO, Dict, Iterator, List, NamedTuple, Optional, Tuple
 
-from collector_positions import CollectorPosition
 from followed_file import SAMPLE, FollowedFile, Record, digest_of, open_regular, size_of, unread_loss
 from log_files import COMPRESSED, Inode, inode_of
 from rotation import Neighbours, earlier_paths
@@ -43,12 +42,17 @@ class Discovery:
         for followed in list(self.files.values()):
             if followed.file and followed.inode not in self.matches:
                 self.find_replacement(followed)
-        orphans = [one for one in self.files.values() if not one.file and one.record.ended is None]
+        orphans = [one for one in self.files.values() if one.is_orphan]
         # An equal copy must not be taken from the file that it belongs to.
         orphans = [one for one in orphans if not self.find_renamed(one)]
+        new_by_earlier_name = defaultdict(list)
+        for _, (_, path) in self.unknown() if orphans else []:
+            for earlier in earlier_paths(os.path.basename(path)):
+                new_by_earlier_name[earlier].append(path)
         for orphan in orphans:
-            if not self.find_copy(orphan):
+            if not self.find_copy(orphan, new_by_earlier_name[os.path.basename(orphan.record.path)]):
                 self.give_up(orphan)
+        self.find_moved()
         self.note_names()
         self.add_new_files()
 
@@ -72,7 +76,7 @@ class Discovery:
         self.open[followed.inode] = self.files[followed.record.id] = followed
         self.touched.append(followed)
 
-    def goes_on_in(self, followed: FollowedFile, paths: List[str]) -> bool:
+    def attach_first_fitting(self, followed: FollowedFile, paths: List[str]) -> bool:
         for file in self.opened(paths):
             with suppress(OSError):
                 if followed.is_in(file):
@@ -87,7 +91,7 @@ class Discovery:
             paths[number].append(match.path)
         for followed in reversed(list(self.files.values())):
             if not followed.file and followed.record.inode in paths:
-                self.goes_on_in(followed, paths[followed.record.inode])
+                self.attach_first_fitting(followed, paths[followed.record.inode])
 
     def find_replacement(self, followed: FollowedFile) -> None:
         """rsync and editors put a longer copy in the place of a file."""
@@ -95,19 +99,20 @@ class Discovery:
             status = os.fstat(followed.file.fileno()) if followed.file else None
             if status and not status.st_nlink and followed.unmatched_since is None and followed.read(0, self.now):
                 if os.path.getsize(followed.record.path) >= status.st_size > 0:
-                    self.goes_on_in(followed, [followed.record.path])
+                    self.attach_first_fitting(followed, [followed.record.path])
 
     def find_renamed(self, orphan: FollowedFile) -> bool:
         record = orphan.record
-        paths = self.neighbours.renamed(record.path, record.inode)
+        paths = self.neighbours.renamed(record.moved_to or record.path, record.inode)
         # An empty file is the beginning of any other, which may have got its inode.
-        return self.goes_on_in(orphan, [one for one in paths if record.size or record.path in earlier_paths(one)])
+        paths = [one for one in paths if record.size or record.path in earlier_paths(one)]
+        return self.attach_first_fitting(orphan, paths)
 
-    def find_copy(self, orphan: FollowedFile) -> bool:
+    def find_copy(self, orphan: FollowedFile, elsewhere: List[str]) -> bool:
         """logrotate's `copytruncate` makes the copy first."""
         record = orphan.record
         rotated = self.neighbours.rotated(record.path)
-        if record.size and self.goes_on_in(orphan, [*rotated, record.path]):
+        if record.size and self.attach_first_fitting(orphan, [*rotated, record.path, *elsewhere]):
             return True
         # The copy lacks what was written just before the truncation.
         for file in self.opened(rotated):
@@ -120,6 +125,19 @@ class Discovery:
                     self.note_loss(record, unread_loss("was truncated after its copy", unread - orphan.unread))
                     return True
         return False
+
+    def find_moved(self) -> None:
+        """A file that is unpacked again, or moved to another disk, keeps its size and its time."""
+        paths = defaultdict(list)
+        for _, (source, path) in self.unknown():
+            status = source.matches.files[path]
+            paths[status.st_size, int(status.st_mtime)].append(path)
+        for followed in list(self.files.values()) if paths else []:
+            record = followed.record
+            has_left = followed.inode not in self.matches if followed.file else True
+            # Two runs of a job may write the same text in one second.
+            if has_left and record.size and record.modified < time.time() - 2:
+                self.attach_first_fitting(followed, paths.get((record.size, record.modified), []))
 
     def note_loss(self, like: Record, loss: Optional[str]) -> None:
         if loss:
@@ -137,12 +155,12 @@ class Discovery:
         for inode, followed in self.open.items():
             match, record = self.matches.get(inode), followed.record
             if match and match.source.is_followed:
-                followed.unmatched_since = None
+                followed.unmatched_since = record.moved_to = None
                 if (record.source, record.path) != (match.source.id, match.path):
                     record.source, record.path = match.source.id, match.path
                     self.touched.append(followed)
             elif followed.unmatched_since is None:
-                followed.unmatched_since = self.now
+                followed.unmatched_since, record.moved_to = self.now, followed.present_path()
                 self.touched.append(followed)
 
     def add_new_files(self) -> None:
@@ -155,58 +173,61 @@ class Discovery:
                 continue
             try:
                 file = open_regular(path)
-                originals = (known[earlier] for earlier in earlier_paths(path) if earlier in known)
-                if inode_of(os.fstat(file.fileno())) == inode and not any(may_be_copy(file, one) for one in originals):
-                    self.add(source, path, file)
+                if inode_of(os.fstat(file.fileno())) == inode:
+                    self.add_unless_copy(source, path, file, [known[one] for one in earlier_paths(path) & known.keys()])
             except FileNotFoundError:
                 pass
             except OSError as error:
                 source.matches.unreadable[path] = error.strerror
 
-    def add(self, source: Source, path: str, file: IO[bytes]) -> None:
-        followed = FollowedFile(Record(source.id, path, salt=None if source.is_reported else ""))
+    def add_unless_copy(self, source: Source, path: str, file: IO[bytes], originals: List[FollowedFile]) -> None:
+        """A fresh copy waits for the truncation of its original. Without that, the name decides: `a.log.1` is a copy of
+        `a.log`, and `a-1.log` is the log of another process."""
+        copied = [one.record.path for one in originals if may_be_copy(file, one)]
+        if copied and abs(time.time() - os.fstat(file.fileno()).st_ctime) < COPY_AGE:
+            source.search_soon(self.now)
+            return
+        record = self.add(source, path, file)
+        if path.startswith(tuple(copied)):
+            record.delivered = record.reported = record.size
+
+    def add(self, source: Source, path: str, file: IO[bytes]) -> Record:
+        record = Record(source.id, path, salt=None if source.is_reported else "")
+        followed = FollowedFile(record)
         self.attach(followed, file)
         self.new.append(followed)
-        age = time.time() - os.fstat(file.fileno()).st_mtime
-        if source.ignore_older is not None and age * 1000 > source.ignore_older:
-            followed.record.delivered = followed.record.reported = followed.record.size
+        if source.ignores(os.fstat(file.fileno()).st_mtime):
+            record.delivered = record.reported = record.size
+        return record
 
     def add_rotated_since(self, stopped: float, source: Source) -> None:
         """Finds files that were begun and rotated while the shipper did not run, under names that no source has."""
-        current = {one.record.path for one in self.new if one.record.source == source.id}
-        current |= {one.record.path for one in self.touched if one.record.source == source.id and one.record.doubt}
-        for path in sorted(current):
+        touched = (one.record for one in self.touched if one.record.source == source.id)
+        vanished = [record for record in touched if record.doubt]
+        new = [one.record for one in self.new if one.record.source == source.id]
+        for path in sorted({record.path for record in vanished + new}):
             for rotated in self.neighbours.rotated(path):
                 with suppress(OSError):
                     status = os.stat(rotated)
-                    if status.st_mtime <= stopped or source.excluded(rotated) or inode_of(status) in self.matches:
+                    is_taken = source.excluded(rotated) or inode_of(status) in self.matches
+                    if status.st_mtime <= stopped or is_taken:
                         continue
                     if rotated.endswith(COMPRESSED):
-                        self.note_loss(Record(source.id, rotated), "was compressed before the shipper had read it")
+                        self.judge_archive(source, rotated, [one for one in vanished if one.path == path])
                     for file in self.opened([rotated]):
                         self.add(source, path, file)
         self.note_names()
 
-    def inherit(self, source: Source, positions: List[CollectorPosition]) -> None:
-        """Goes on where the Collector has stopped. Of files that begin alike it has read only the one that it names."""
-        unused = {one for one in positions if one.first_bytes}
-        by_path = defaultdict(list)
-        for position in unused:
-            by_path[position.path].append(position)
-        for needs_same_path in (True, False):
-            for followed in self.new:
-                record = followed.record
-                if record.source != source.id or not followed.file or record.delivered:
-                    continue
-                beginning = os.pread(followed.file.fileno(), 1 << 16, 0)
-                candidates = unused.intersection(by_path[record.path]) if needs_same_path else unused
-                fitting = [one for one in candidates if beginning.startswith(one.first_bytes)]
-                if fitting:
-                    best = max(fitting, key=lambda one: (len(one.first_bytes), one.offset))
-                    unused.difference_update(one for one in fitting if one.path == best.path)
-                    # Without a salt its lines keep the ids that the Collector gives them.
-                    record.salt = ""
-                    record.delivered = record.reported = best.offset if best.offset <= record.size else 0
+    def judge_archive(self, source: Source, path: str, vanished: List[Record]) -> None:
+        """It may hold a file that was read to its end. Only gzip tells the size of its content, in its last 4 bytes."""
+        if path.endswith(".gz"):
+            with open_regular(path) as file:
+                size = int.from_bytes(os.pread(file.fileno(), 4, max(size_of(file) - 4, 0)), "little")
+            vanished = [record for record in vanished if record.size % (1 << 32) == size]
+            for record in vanished:
+                record.doubt = None
+        if not vanished:
+            self.note_loss(Record(source.id, path), "was compressed before the shipper had read it")
 
 
 def may_be_copy(file: IO[bytes], original: FollowedFile) -> bool:

@@ -38,6 +38,11 @@ class Progress:
     followed: Dict[str, float] = field(default_factory=dict)
 
 
+def restored(kind: Any, saved: Dict[str, Any]) -> Any:
+    """After a rollback the positions may have fields of a later release."""
+    return kind(**{name: value for name, value in saved.items() if name in kind.__annotations__})
+
+
 def source_of(settings: Dict[str, Any], handover_folder: str) -> Source:
     try:
         return Source(settings, handover_folder)
@@ -49,6 +54,7 @@ class Work:
     def __init__(self, settings: Dict[str, Any]) -> None:
         self.data, self.handover_folder = settings["data"], settings["handover"]
         self.sources: List[Source] = [source_of(one, self.handover_folder) for one in settings["sources"]]
+        self.role: str = settings["role"]
         self.sends_reports: bool = settings["sends_reports"]
         self.handover: Optional[Handover] = None
         # The totals and obstacles of the last report, and when it was made.
@@ -61,9 +67,9 @@ class Work:
             shutil.rmtree(self.handover_folder)
         self.positions = Positions(os.path.join(self.data, "positions"))
         saved = dict(self.positions.entries)
-        self.progress = Progress(**saved.pop(PROGRESS, {}))
+        self.progress: Progress = restored(Progress, saved.pop(PROGRESS, {}))
         inherited = collector_positions.read_all(self.data, self.progress.followed)
-        records = (Record(**one) for one in saved.values())
+        records = (restored(Record, one) for one in saved.values())
         self.follower = Follower(self.sources, records)
         self.follower.start(self.progress.followed, inherited, time.monotonic())
 
@@ -102,7 +108,7 @@ class Work:
             self.told, self.told_at = state, now
             progress.number += 1
             place = {"series": progress.series, "number": progress.number, "time": int(time.time() * 1000)}
-            progress.report = json.dumps({**place, **state, "news": news}, separators=(",", ":"))
+            progress.report = json.dumps({"role": self.role, **place, **state, "news": news}, separators=(",", ":"))
 
     def save(self) -> None:
         self.progress.followed = {source.id: time.time() for source in self.sources if source.is_followed}

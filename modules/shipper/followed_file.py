@@ -24,8 +24,11 @@ class Record:
     # The last name under which its source matched it.
     path: str
     id: str = field(default_factory=lambda: os.urandom(8).hex())
-    # 0 once its content is known to be gone.
+    # Only the number. 0 once its content is known to be gone.
     inode: int = 0
+    modified: int = 0
+    # Where it was last found outside its source.
+    moved_to: Optional[str] = None
     size: int = 0
     digest: str = ""
     delivered: int = 0
@@ -82,14 +85,20 @@ class FollowedFile:
         self.inode = (0, 0)
         self.part: Optional[Part] = None
         self.buffer = b""
-        # Its first bytes, if it has changed in this process's time.
+        # Its first bytes, for a minute after it has grown.
         self.beginning = b""
         self.stamp = (-1, -1)
         # Readings of the monotonic clock.
         self.changed = 0.0
+        self.waiting_since: Optional[float] = None
         self.unmatched_since: Optional[float] = None
         # Why it can't be read at the moment.
         self.error: Optional[str] = None
+
+    @property
+    def is_orphan(self) -> bool:
+        """It has lost its file, and the next search tells whether it goes on in another one."""
+        return not self.file and self.record.ended is None
 
     @property
     def held(self) -> int:
@@ -103,6 +112,11 @@ class FollowedFile:
     def waiting(self) -> int:
         return self.held + (self.unread if self.file else 0)
 
+    def present_path(self) -> Optional[str]:
+        with suppress(OSError):
+            return os.readlink(f"/proc/self/fd/{self.file.fileno()}") if self.file else None
+        return None
+
     def is_in(self, file: IO[bytes]) -> bool:
         return digest_of(file, self.record.size) == self.record.digest
 
@@ -115,7 +129,7 @@ class FollowedFile:
         self.stamp = (status.st_size, status.st_ctime_ns)
         record = self.record
         record.inode, record.size, record.digest = status.st_ino, status.st_size, digest
-        record.ended = record.loss = record.doubt = None
+        record.modified, record.ended, record.loss, record.doubt = int(status.st_mtime), None, None, None
 
     def close(self) -> None:
         if self.file:
@@ -146,10 +160,11 @@ class FollowedFile:
         status = os.fstat(descriptor)
         size = status.st_size
         digest, beginning = digest_of(self.file, size), os.pread(descriptor, SAMPLE, 0)
-        if record.delivered + self.held == 0 and beginning.startswith(b"\0"):
-            record.delivered = record.reported = end_of_hole(descriptor)
         start = record.delivered + self.held
-        data = os.pread(descriptor, max(min(most, size - start), 0), start)
+        is_in_hole = record.salt is None and not self.held and os.pread(descriptor, 1, start) == b"\0"
+        if is_in_hole:
+            record.delivered = record.reported = skip_hole(descriptor, start)
+        data = os.pread(descriptor, 0 if is_in_hole else max(min(most, size - start), 0), start)
         # Both are checked last: the file may be overwritten at any moment.
         if size < record.size or not self.is_in(self.file):
             return False
@@ -158,6 +173,7 @@ class FollowedFile:
         if size > record.size:
             self.changed, self.beginning = now, beginning
         record.size, record.digest, self.stamp = size, digest, (size, status.st_ctime_ns)
+        record.modified = int(status.st_mtime)
         self.buffer += data
         return True
 
@@ -175,14 +191,13 @@ class FollowedFile:
             return False
         self.record.delivered += self.part.length
         self.record.documents += self.part.documents
-        self.part = None
+        self.part = self.waiting_since = None
         return True
 
 
-def end_of_hole(descriptor: int) -> int:
+def skip_hole(descriptor: int, start: int) -> int:
     """A program that does not append goes on at its old offset after a truncation. The bytes before it read as NUL."""
-    start = 0
     with suppress(OSError):
-        start = os.lseek(descriptor, 0, os.SEEK_DATA)
+        start = os.lseek(descriptor, start, os.SEEK_DATA)
     block = os.pread(descriptor, 1 << 20, start)
     return start + len(block) - len(block.lstrip(b"\0"))

@@ -13,21 +13,22 @@ from discovery import Discovery
 from followed_file import FollowedFile, Record
 from rotation import family_of
 from source import Source
+from takeover import take_over
 
 MIB = 1 << 20
 # Bytes in memory: what a source may always hold, what all hold before that is the limit, and the most in one buffer.
 HELD_BY_SOURCE, HELD_BY_ALL, LARGEST_BUFFER = MIB, 32 * MIB, 4 * MIB
 # Quiet files take turns; one step looks at this many.
 CHECKED_AT_ONCE = 300
-# A search may take a twentieth of the time.
-SEARCH_PAUSE = 20
+# The pause after a search is this many times as long as the search.
+SEARCH_PAUSE_FACTOR = 20
 
 # Seconds after its last change in which every step looks at a file, and in which a renamed one stays open.
 LIVELY_FOR = 60
 # An open file keeps its disk space. Seconds until a deleted one is closed: when it was read, and at the latest.
 DELETED_READ, DELETED_UNREAD = 3, 300
-# Seconds for which a file is remembered after its end.
-REMEMBERED_FOR = 24 * 3600
+# Seconds for which a file is remembered after its end, and the most such files.
+REMEMBERED_FOR, MOST_REMEMBERED = 24 * 3600, 5000
 
 
 class Follower:
@@ -38,8 +39,8 @@ class Follower:
         self.files = {record.id: FollowedFile(record) for record in records}
         # The ids of records that may differ from the saved ones.
         self.unsaved: Set[str] = set()
-        self.forget(one for one in self.files.values() if not self.is_declared(one.record))
-        self.salts = {(family_of(one.record.path), one.record.salt) for one in self.files.values()}
+        self.assign_sources()
+        self.salts = {one.record.salt for one in self.files.values()}
         # The files that each step looks at. One that got memory goes to the end.
         self.lively: Dict[FollowedFile, None] = {}
         self.unchecked: List[FollowedFile] = []
@@ -47,12 +48,16 @@ class Follower:
         # A crash would give such a file another salt, and double its lines.
         self.has_unsaved_salt = False
 
-    def is_declared(self, record: Record) -> bool:
-        source = next((one for one in self.sources.values() if one.names(record.path)), None)
-        if source and source.is_followed and record.source in self.sources:
-            record.source = source.id
-            return True
-        return bool(record.loss and not record.inode) and record.source in self.sources
+    def assign_sources(self) -> None:
+        """The declaration may have changed. A source with a new name reads its files from their beginning."""
+        for followed in list(self.files.values()):
+            record = followed.record
+            source = next((one for one in self.sources.values() if one.names(record.path)), None)
+            is_unreported_loss = record.loss and not record.inode
+            if record.source in self.sources and source and source.is_followed:
+                record.source = source.id
+            elif record.source not in self.sources or not is_unreported_loss:
+                self.forget([followed])
 
     def start(self, stopped: Dict[str, float], inherited: Dict[str, List[CollectorPosition]], now: float) -> None:
         """`stopped` has the last time at which each source was followed."""
@@ -61,12 +66,15 @@ class Follower:
             # The lines that were only in memory.
             if followed.record.ended is not None and not followed.record.inode and followed.unread:
                 followed.end("went away")
+        for source in self.sources.values():
+            source.followed_until = stopped.get(source.id)
         discovery = self.discover(list(self.sources.values()), now)
         for source in self.sources.values():
             if source.id in inherited:
-                discovery.inherit(source, inherited[source.id])
+                take_over([one for one in discovery.new if one.record.source == source.id], inherited[source.id])
             elif source.id in stopped:
                 discovery.add_rotated_since(stopped[source.id], source)
+            source.followed_until = None
         self.wake(discovery.touched)
 
     def step(self, now: float) -> None:
@@ -95,19 +103,27 @@ class Follower:
 
     def search(self, now: float) -> bool:
         """Returns whether it has searched."""
-        with_orphans = {one.record.source for one in self.lively if not one.file and one.record.ended is None}
+        with_orphans = {one.record.source for one in self.lively if one.is_orphan}
         if now < self.no_search_before and not with_orphans:
             return False
         began = time.process_time()
         due = [one for one in self.sources.values() if one.id in with_orphans or one.needs_search(now)]
         if due:
             self.wake(self.discover(due, now).touched)
-            oldest = time.time() - REMEMBERED_FOR
-            ended = (one for one in self.files.values() if one.record.ended and one.record.ended < oldest)
-            for record in self.forget(one for one in ended if one not in self.lively and not one.record.loss):
-                self.salts.discard((family_of(record.path), record.salt))
-        self.no_search_before = now + (time.process_time() - began) * SEARCH_PAUSE
+            self.forget_ended()
+        self.no_search_before = now + (time.process_time() - began) * SEARCH_PAUSE_FACTOR
         return bool(due)
+
+    def forget_ended(self) -> None:
+        ended = [one for one in self.files.values() if one.record.ended and one not in self.lively]
+        ended.sort(key=lambda one: one.record.ended or 0, reverse=True)
+        oldest = time.time() - REMEMBERED_FOR
+        for place, followed in enumerate(ended):
+            record = followed.record
+            is_reported = not (record.documents or record.loss or record.doubt)
+            if is_reported and (place >= MOST_REMEMBERED or (record.ended or 0) < oldest):
+                self.forget([followed])
+                self.salts.discard(record.salt)
 
     def discover(self, due: List[Source], now: float) -> Discovery:
         for source in due:
@@ -116,10 +132,10 @@ class Follower:
         discovery.run()
         return discovery
 
-    def forget(self, files: Iterable[FollowedFile]) -> List[Record]:
-        records = [self.files.pop(one.record.id).record for one in list(files)]
-        self.unsaved.update(record.id for record in records)
-        return records
+    def forget(self, files: Iterable[FollowedFile]) -> None:
+        for followed in list(files):
+            del self.files[followed.record.id]
+            self.unsaved.add(followed.record.id)
 
     def read_all(self, now: float) -> None:
         held: Dict[str, int] = Counter()
@@ -152,8 +168,7 @@ class Follower:
 
     def attend(self, followed: FollowedFile, now: float) -> None:
         record, source = followed.record, self.sources[followed.record.source]
-        if not followed.file and record.ended is None:
-            # The next search tells whether it goes on in a copy.
+        if followed.is_orphan:
             return
         self.release(followed, now)
         if followed.buffer and not followed.part:
@@ -164,6 +179,7 @@ class Follower:
                 followed.error = None
             except OSError as error:
                 followed.error = f"{source.folder}: {error.strerror}"
+        followed.waiting_since = (followed.waiting_since or now) if followed.waiting else None
         has_grown = followed.beginning and now - followed.changed < LIVELY_FOR
         is_watched = has_grown or followed.error or followed.unmatched_since is not None
         if not followed.waiting and not (followed.file and is_watched):
@@ -191,12 +207,12 @@ class Follower:
             self.unsaved.add(record.id)
 
     def new_salt(self, followed: FollowedFile) -> str:
-        """It follows from the first line, so the file gets the same one after a loss of the positions."""
-        family = family_of(followed.record.path)
-        salt = hashlib.sha256(followed.buffer[:200].partition(b"\n")[0]).hexdigest()[:8]
-        if (family, salt) in self.salts:
+        """It follows from the name and the first line, so it is the same after a loss of the positions."""
+        first_line = followed.buffer[:200].partition(b"\n")[0]
+        salt = hashlib.sha256(os.fsencode(family_of(followed.record.path)) + first_line).hexdigest()[:8]
+        if salt in self.salts:
             salt, self.has_unsaved_salt = followed.record.id[:8], True
-        self.salts.add((family, salt))
+        self.salts.add(salt)
         return salt
 
     def take_changes(self) -> Dict[str, Any]:

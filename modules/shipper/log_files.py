@@ -99,7 +99,12 @@ class Search:
             self.matches.others[path] = "compressed"
             return
         try:
-            status = os.stat(path)
+            status = os.lstat(path)
+            if stat.S_ISLNK(status.st_mode):
+                # A rotation of its target does not show in the link's folder.
+                folder = os.path.dirname(os.path.realpath(path))
+                self.matches.folders.setdefault(folder, stamp_of(folder))
+                status = os.stat(path)
         except OSError as error:
             self.note(path, error)
             return

@@ -8,8 +8,8 @@ from log_files import shown
 
 # Most bytes of each list in a report. The whole must fit into one message.
 LIST_BYTES = 200_000
-# Seconds without a delivery after which a source is stuck.
-STUCK_AFTER = 60
+# Seconds without a delivery after which a source is stuck, and a single file.
+STUCK_AFTER, FILE_STUCK_AFTER = 60, 300
 
 
 def take_news(follower: Follower) -> List[Dict[str, Any]]:
@@ -65,6 +65,8 @@ def all_obstacles(follower: Follower, now: float) -> Iterator[List[str]]:
             yield [source.name, followed.record.path, f"can't be sent: {followed.error}"]
         elif followed.part and now - max(followed.part.since, source.last_delivery) > STUCK_AFTER:
             yield [source.name, followed.record.path, "is not sent; `esplan logs shipper` has the reason"]
+        elif followed.waiting_since is not None and now - followed.waiting_since > FILE_STUCK_AFTER:
+            yield [source.name, followed.record.path, "is not sent; it waits behind other files, or for a line end"]
     for source in follower.sources.values():
         yield from ([source.name, path, f"can't be read: {why}"] for path, why in source.matches.unreadable.items())
 

@@ -36,11 +36,15 @@ class Neighbours:
         self.by_earlier_path: Dict[str, List[str]] = defaultdict(list)
 
     def rotated(self, path: str) -> List[str]:
-        self.list_around(path)
-        return self.by_earlier_path[path]
+        """Also those of a link's target."""
+        names = sorted({path, os.path.realpath(path)}) if os.path.islink(path) else [path]
+        for name in names:
+            self.list_around(name)
+        return [one for name in names for one in self.by_earlier_path[name]]
 
     def renamed(self, path: str, inode: int) -> List[str]:
         self.list_around(path)
+        self.list_around(os.path.realpath(path))
         return self.by_inode[inode]
 
     def list_around(self, path: str) -> None:

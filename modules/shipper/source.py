@@ -27,12 +27,22 @@ class Source:
         self.format = EntryFormat(settings["entry"] if self.is_followed else None, settings["longest"])
         self.folder = os.path.join(handover_folder, self.id)
         self.matches = Matches({}, {}, {}, {})
+        # During a start: when the last process has stopped following it.
+        self.followed_until: Optional[float] = None
         # Readings of the monotonic clock.
         self.next_search = 0.0
         self.last_delivery = 0.0
 
     def names(self, path: str) -> bool:
         return bool(self.included(path)) and not self.excluded(path)
+
+    def ignores(self, modified: float) -> bool:
+        """Lines from a pause of the shipper are never too old."""
+        is_old = self.ignore_older is not None and (time.time() - modified) * 1000 > self.ignore_older
+        return is_old and (self.followed_until is None or modified < self.followed_until)
+
+    def search_soon(self, now: float) -> None:
+        self.next_search = min(self.next_search, now + STAMP_PRECISION)
 
     def needs_search(self, now: float) -> bool:
         return now >= self.next_search or any(stamp_of(path) != was for path, was in self.matches.folders.items())

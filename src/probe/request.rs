@@ -155,7 +155,6 @@ impl ProbeRequest {
     }
 }
 
-/// A few words for messages.
 /// The text of one of the instance's files.
 fn declared_text(target: ProbedInstance<'_>, path: &str) -> Result<Arc<str>, ProbeError> {
     let file = target.instance.files.iter().find(|file| file.path() == path && !file.secret);
@@ -163,6 +162,7 @@ fn declared_text(target: ProbedInstance<'_>, path: &str) -> Result<Arc<str>, Pro
     file.map(|file| Arc::clone(&file.content)).ok_or_else(missing)
 }
 
+/// A few words for messages.
 impl fmt::Display for ProbeRequest {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {

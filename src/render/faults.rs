@@ -31,6 +31,7 @@ pub(super) fn fault_statuses(module: &Module, observed: &ServiceObservation) -> 
     let status = |rule: &FaultRule| {
         let (says, healthy, help) = match observed.faults.get(&rule.name)? {
             Ok(says) => (says, !rule.unhealthy, rule.help.clone()),
+            Err(why) if rule.needs_answer => (why, false, None),
             Err(why) if passes_gate => (why, true, None),
             Err(_) => return None,
         };

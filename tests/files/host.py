@@ -30,7 +30,7 @@ class HostCase(unittest.TestCase):
         source = dict(id="app", name="app", include=include, exclude=[], is_followed=True, longest=1 << 18)
         source = {**source, "entry": None, "ignore_older": None, **more}
         folders = {"data": str(self.data), "handover": str(self.data / "handover")}
-        self.work = follow.Work({**folders, "sends_reports": True, "sources": [source]})
+        self.work = follow.Work({**folders, "role": "shipper", "sends_reports": True, "sources": [source]})
         self.work.prepare()
 
     def stop(self):

@@ -1,8 +1,10 @@
 """Which lines the follower hands over, and what it reports."""
 
+import gzip
 import os
 import random
 import shutil
+import time
 from unittest import mock
 
 from host import HostCase, numbered
@@ -91,7 +93,8 @@ class Following(HostCase):
         self.run_for(5, delivers=False)
         self.write("app.log", "", "w")
         self.run_for(25)
-        self.assertEqual(self.told("loss"), [f"was overwritten with {(10_240 - len(self.lines)) * 1024:,} unread bytes"])
+        unread = (10_240 - len(self.lines)) * 1024
+        self.assertEqual(self.told("loss"), [f"was overwritten with {unread:,} unread bytes"])
 
     def test_a_deleted_file_is_read_to_its_end_and_closed(self):
         self.write("app.log", "first\n")
@@ -121,6 +124,63 @@ class Following(HostCase):
             file.write("private\n")
         self.start("other.log")
         self.assert_whole()
+
+    def test_rotations_behind_a_link_are_followed(self):
+        self.write("pod/0.log", "first\n")
+        os.symlink("pod/0.log", self.logs / "app.log")
+        with mock.patch("source.STAMP_PRECISION", 0):
+            self.start()
+            for number in range(3):
+                self.run_for(3)
+                stamp = (self.logs / "pod").stat().st_ctime_ns
+                os.rename(self.logs / "pod/0.log", self.logs / f"pod/0.log.{number}")
+                self.write("pod/0.log", f"after {number}\n")
+                while (self.logs / "pod").stat().st_ctime_ns == stamp:
+                    os.utime(self.logs / "pod")
+            self.assert_whole()
+
+    def test_the_name_tells_a_lasting_copy_from_the_log_of_another_process(self):
+        self.write("app.log", BANNER)
+        self.start("*")
+        shutil.copy(self.logs / "app.log", self.logs / "app.log.bak")
+        self.write("app-2.log", BANNER)
+        self.run_for(3)
+        with mock.patch("discovery.COPY_AGE", 0):
+            self.assert_whole()
+
+    def test_a_read_file_that_is_packed_in_a_pause_and_unpacked_later_is_neither_lost_nor_new(self):
+        self.write("app.log", BANNER)
+        os.utime(self.logs / "app.log", (1000, 1000))
+        self.start()
+        self.run_for(15)
+        self.stop()
+        (self.logs / "app.log.1.gz").write_bytes(gzip.compress(BANNER.encode()))
+        os.utime(self.logs / "app.log.1.gz", (time.time() + 1,) * 2)
+        self.write("app.log", "next\n", "w")
+        self.start()
+        self.run_for(15)
+        (self.logs / "app.log.1").write_text(BANNER)
+        os.utime(self.logs / "app.log.1", (1000, 1000))
+        self.assert_whole()
+
+    def test_a_salt_stays_taken_when_its_file_has_another_name(self):
+        self.write("app.log", BANNER + "first\n")
+        self.start("*")
+        self.run_for(3)
+        os.rename(self.logs / "app.log", self.logs / "kept")
+        self.run_for(3)
+        self.stop()
+        self.write("app.log", BANNER + "second\n")
+        self.start("*")
+        self.assert_whole()
+        self.assertEqual(len(self.salts), 2)
+
+    def test_a_file_of_which_nothing_is_sent_is_named(self):
+        self.start()
+        for _ in range(11):
+            self.write("app.log", ".")
+            self.run_for(30)
+        self.assertIn("is not sent", self.reports[-1]["obstacles"][0][2])
 
     def test_random_rotations_lose_and_double_nothing(self):
         for seed in range(int(os.environ.get("ES_CLUSTER_SEEDS", 10))):

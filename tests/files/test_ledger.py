@@ -15,7 +15,7 @@ from ledger import Ledger, Report
 def report(number, **more):
     part = dict(id="f", source="app", path="/a.log", start=number * 100, end=number * 100 + 100, documents=10)
     told = dict(series=1, number=number, time=number, obstacles=[], news=[{**part, "loss": None, "doubt": None}])
-    return json.dumps({**told, "sources": {"app": dict(files=1, bytes=900, waiting=0)}, **more})
+    return json.dumps({**told, "role": "a", "sources": {"app": dict(files=1, bytes=900, waiting=0)}, **more})
 
 
 def ledger_of(*numbers):
@@ -26,25 +26,37 @@ def ledger_of(*numbers):
 
 
 def said(ledger, due):
-    return "; ".join(one["says"] for one in account(ledger, ["app1"], due)["findings"])
+    return "; ".join(one["says"] for one in account(ledger, ["a@app1"], due)["findings"])
 
 
 class Auditing(unittest.TestCase):
     def test_lines_wait_until_they_are_due_and_are_missing_then(self):
         ledger = ledger_of(1)
-        ledger.hosts["app1"].entries[0].found = 9
-        self.assertEqual((said(ledger, 999), account(ledger, ["app1"], 999)["sources"][0]["waiting"]), ("", 10))
+        ledger.shippers["a@app1"].entries[0].found = 9
+        self.assertEqual((said(ledger, 999), account(ledger, ["a@app1"], 999)["sources"][0]["waiting"]), ("", 10))
         self.assertIn("lacks 1 line that", said(ledger, 1001))
 
     def test_reports_count_once_in_any_order(self):
         ledger = ledger_of(3, 1, 3, 4, 2, 1)
-        ledger.hosts["app1"].tidy(0, 1001)
+        ledger.shippers["a@app1"].tidy(0, 1001)
         self.assertEqual(said(ledger, 1001), "lacks 40 lines that the shipper has sent, in bytes 100 to 500")
 
     def test_missing_reports_and_silence_are_no_good_news(self):
         self.assertIn("lacks 3 reports", said(ledger_of(2, 5), 1001))
         self.assertIn("has stopped reporting", said(ledger_of(1), 500_000))
         self.assertIn("has sent no report", said(ledger_of(), 0))
+
+    def test_neither_another_role_nor_a_clock_that_steps_back_ends_a_finding(self):
+        ledger = ledger_of(1)
+        for text in (report(1, role="b", series=5, time=9), report(2, time=0, news=[]), report(1)):
+            ledger.add("app1", Report.parse(text, 1000))
+        self.assertIn("lacks 10 lines", said(ledger, 1001))
+
+    def test_a_new_series_ends_it_and_so_does_its_age(self):
+        renewed, aged = ledger_of(1), ledger_of(1)
+        renewed.add("app1", Report.parse(report(1, series=9, time=9, news=[]), 1001))
+        aged.shippers["a@app1"].tidy(1001, 1001)
+        self.assertEqual((said(renewed, 1002), said(aged, 1002)), ("", ""))
 
     def test_a_malformed_report_is_refused(self):
         for text in (None, "[]", "[" * 100_000, report(-1), report(1, news=[1]), report(1, obstacles=[[1, 2, 3]])):

@@ -115,7 +115,7 @@ fn every_file_arrives_once_or_is_named() {
     let backups = platform.folder.join("backups");
     fs::create_dir(&backups).expect("a folder");
     fs::set_permissions(&backups, fs::Permissions::from_mode(0o777)).expect("a mode");
-    let repository = format!("heap \"400m\"; repository \"backups\" folder=\"{}\";", backups.display());
+    let repository = format!("heap \"400m\"; repository \"backups\" keep=\"1d\" folder=\"{}\";", backups.display());
     platform.lab.edit("heap \"400m\";", &repository);
     platform.lab.esplan(&["lock"]).expect(0);
     the_first_plan_says_what_each_source_reads(&platform);

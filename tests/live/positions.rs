@@ -1,7 +1,7 @@
 //! A shipper's positions: those that it takes over from the Collector, and damaged ones.
 
 use crate::file_platform::{FilePlatform, numbered};
-use std::fs::File;
+use std::fs::{self, File};
 use std::os::unix::fs::FileExt as _;
 
 /// The size of a page in the Collector's file of positions. The first two pages say which others are in use.
@@ -53,4 +53,8 @@ fn positions_are_taken_over_and_damaged_ones_are_set_aside() {
     assert!(data.join("positions.damaged").exists() && data.join("receiver_filelog_own.damaged").exists());
     platform.await_status("source app: 3 files, nothing waits").expect(0);
     platform.lab.esplan(&["--detailed-exitcode"]).expect(0);
+
+    let audit = platform.lab.prefix("node1").join("conf/indexer/current/audit.py");
+    fs::write(audit, "print('no account')").expect("a damaged program");
+    platform.await_status("the fault `incomplete` can't be read").expect(4);
 }

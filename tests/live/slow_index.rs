@@ -1,6 +1,6 @@
 //! A search node with a tenth of a core, and a backlog in Kafka.
 
-use crate::file_platform::{FilePlatform, PATIENCE, numbered};
+use crate::file_platform::{FilePlatform, numbered};
 use crate::lab::until;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -46,7 +46,7 @@ fn a_slow_index_makes_steady_progress_without_repeats() {
     let (mut found, began) = (0, Instant::now());
     while found < LINES {
         let before = found;
-        until("a higher count", PATIENCE, || {
+        until("a higher count", Duration::from_mins(2), || {
             // Each question takes processor time from the node.
             std::thread::park_timeout(Duration::from_secs(5));
             found = count().unwrap_or(found);

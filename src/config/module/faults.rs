@@ -23,6 +23,8 @@ node! {
         help: Option<String> = prop("help", text()).optional("none"),
         /// `esplan status` does not call the service healthy.
         unhealthy: bool = flag("unhealthy"),
+        /// The same while the fault can't be read.
+        needs_answer: bool = flag("needs-answer"),
         /// A plan that stops a serving instance is refused, until the fault is waived.
         needs_waiver: bool = flag("needs-waiver"),
         /// It blocks no gate of a run before which no instance served.

@@ -1,9 +1,9 @@
 """Compares what the shippers report with what the index has.
 
 Beside the Collector it keeps the ledger up to date. As a program it goes on from the saved ledger, writes nothing, and
-prints the account of these hosts as JSON:
+prints the account of these shippers as JSON:
 
-    audit.py HOST,...
+    audit.py ROLE@HOST,...
 """
 
 import json
@@ -20,7 +20,7 @@ from typing import Any, Dict, List, Optional
 
 from findings import Finding, account, summary
 from http_client import Access, Client, NoAnswer
-from ledger import Entry, Ledger, Report
+from ledger import Entry, Ledger, Report, host_of
 
 # Seconds between two rounds; for a request in them; for one of the program, and for all. `esplan` waits 10 s.
 EVERY, TIMEOUT, SHORT_TIMEOUT, ANSWER_WITHIN = 15, 60, 4, 9
@@ -99,16 +99,18 @@ class Work:
         # A report can be searched only some time after its arrival. One that takes even longer leaves a gap.
         since = max(min(ledger.read_until, now) - self.grace, oldest) if ledger.read_until else now - LOOK_BACK
         wanted: List[object] = [{"range": {"arrived": {"gte": since, "format": "epoch_millis"}}}]
-        for name, host in ledger.hosts.items():
-            wanted += [all_of({"term": {"host": name}}, offsets(gap.first, gap.last)) for gap in host.gaps[-10:]]
+        for name, shipper in ledger.shippers.items():
+            of_host = {"term": {"host": host_of(name)}}
+            wanted += [all_of(of_host, offsets(gap.first, gap.last)) for gap in shipper.gaps[-10:]]
         self.read_reports(wanted[:RANGES])
         ledger.read_until = now
-        ledger.hosts = {name: host for name, host in ledger.hosts.items() if host.latest.arrived >= oldest}
-        for host in ledger.hosts.values():
-            host.tidy(oldest, due)
-        self.count([one for host in ledger.hosts.values() for one in host.entries if one.found != one.documents])
-        for host in ledger.hosts.values():
-            host.entries = [one for one in host.entries if not one.is_settled()]
+        ledger.shippers = {name: one for name, one in ledger.shippers.items() if one.latest.arrived >= oldest}
+        shippers = ledger.shippers.values()
+        for shipper in shippers:
+            shipper.tidy(oldest, due)
+        self.count([one for shipper in shippers for one in shipper.entries if one.found != one.documents])
+        for shipper in shippers:
+            shipper.entries = [one for one in shipper.entries if not one.is_settled()]
         return due
 
     def read_reports(self, wanted: List[object]) -> None:
@@ -161,15 +163,16 @@ def give_up(*_: object) -> None:
     raise OutOfTime(f"no answer within {ANSWER_WITHIN} s")
 
 
-def current_account(settings: Dict[str, Any], hosts: List[str]) -> Dict[str, Any]:
+def current_account(settings: Dict[str, Any], shippers: List[str]) -> Dict[str, Any]:
     work = Work(settings, SHORT_TIMEOUT if len(settings["endpoints"]) > 1 else TIMEOUT)
     signal.signal(signal.SIGALRM, give_up)
     signal.alarm(ANSWER_WITHIN)
     try:
         work.prepare()
-        return account(work.ledger, hosts, work.update())
+        return account(work.ledger, shippers, work.update())
     except (OutOfTime, OSError, ValueError, LookupError, TypeError) as error:
-        return summary([], [Finding("", "", "", f"the index can't be searched: {error}", "unknown")])
+        unknown = Finding("", "", "", f"the index can't be searched: {error}", "unknown")
+        return {**summary([], [unknown]), "has_failed": True}
     finally:
         signal.alarm(0)
 

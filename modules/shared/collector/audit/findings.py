@@ -3,7 +3,7 @@
 from collections import Counter, defaultdict
 from typing import Any, Dict, Iterator, List, NamedTuple
 
-from ledger import Entry, HostLedger, Ledger
+from ledger import Entry, Ledger, ShipperLedger, host_of
 
 # Milliseconds after the due time of its last report in which a host must send the next one.
 SILENT_AFTER = 120_000
@@ -42,40 +42,41 @@ def of_file(host: str, entries: List[Entry], due: int) -> Iterator[Finding]:
         yield Finding(*place, doubt, "note")
 
 
-def of_host(name: str, host: HostLedger, due: int) -> Iterator[Finding]:
-    if host.latest.arrived < due - SILENT_AFTER:
-        yield Finding(name, "", "", "has stopped reporting, so its files are unknown", "unknown")
-    lost = sum(gap.last - gap.first + 1 for gap in host.gaps if gap.noticed < due)
+def of_shipper(host: str, shipper: ShipperLedger, due: int) -> Iterator[Finding]:
+    if shipper.latest.arrived < due - SILENT_AFTER:
+        yield Finding(host, "", "", "has stopped reporting, so its files are unknown", "unknown")
+    lost = sum(gap.last - gap.first + 1 for gap in shipper.gaps if gap.noticed < due)
     if lost:
-        yield Finding(name, "", "", f"lacks {counted(lost, 'report')}, and probably the lines of that time", "unknown")
-    for source, path, cause in host.latest.obstacles:
-        yield Finding(name, source, path, cause, "missing")
+        yield Finding(host, "", "", f"lacks {counted(lost, 'report')}, and probably the lines of that time", "unknown")
+    for source, path, cause in shipper.latest.obstacles:
+        yield Finding(host, source, path, cause, "missing")
     by_file = defaultdict(list)
-    for entry in host.entries:
+    for entry in shipper.entries:
         by_file[entry.id].append(entry)
     for entries in by_file.values():
-        yield from of_file(name, entries, due)
+        yield from of_file(host, entries, due)
 
 
-def rows_of(name: str, host: HostLedger) -> Iterator[Dict[str, Any]]:
+def rows_of(host: str, shipper: ShipperLedger) -> Iterator[Dict[str, Any]]:
     """Of a part that has partly arrived, the bytes are estimated from its share of lines."""
     under_way: Dict[str, int] = Counter()
-    for one in (one for one in host.entries if one.found < one.documents):
+    for one in (one for one in shipper.entries if one.found < one.documents):
         under_way[one.source] += max((one.end - one.start) * (one.documents - one.found) // one.documents, 1)
-    for source, total in host.latest.sources.items():
-        yield {"host": name, "source": source, **total, "waiting": total["waiting"] + under_way[source]}
+    for source, total in shipper.latest.sources.items():
+        yield {"host": host, "source": source, **total, "waiting": total["waiting"] + under_way[source]}
 
 
-def account(ledger: Ledger, hosts: List[str], due: int) -> Dict[str, Any]:
+def account(ledger: Ledger, shippers: List[str], due: int) -> Dict[str, Any]:
     """Lines whose report has arrived before `due` must be in the index."""
     findings: List[Finding] = []
     rows: List[Dict[str, Any]] = []
-    for name in hosts:
-        if name in ledger.hosts:
-            findings += of_host(name, ledger.hosts[name], due)
-            rows += rows_of(name, ledger.hosts[name])
+    for name in shippers:
+        host = host_of(name)
+        if name in ledger.shippers:
+            findings += of_shipper(host, ledger.shippers[name], due)
+            rows += rows_of(host, ledger.shippers[name])
         else:
-            findings.append(Finding(name, "", "", "has sent no report, so its files are unknown", "unknown"))
+            findings.append(Finding(host, "", "", "has sent no report, so its files are unknown", "unknown"))
     return summary(rows, findings)
 
 

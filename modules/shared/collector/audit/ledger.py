@@ -4,10 +4,12 @@ import json
 from dataclasses import dataclass, field
 from typing import Any, Dict, List, Optional
 
-# Most entries for one host. Beyond that the oldest go, and the newer ones keep the fault.
+# Most entries for one shipper. Beyond that the oldest go, and the newer ones keep the fault.
 MOST_ENTRIES = 20_000
 # If the first known report of a host is so close to the beginning of its series, the earlier ones are expected, too.
 YOUNG_SERIES = 60_000
+# After such a silence another series counts, whatever the clock of its host says.
+ENDED_SERIES = 150_000
 
 
 @dataclass
@@ -25,6 +27,11 @@ class Entry:
     arrived: int
     found: int = 0
 
+    def can_join(self, later: "Entry") -> bool:
+        """A surplus would hide missing lines."""
+        has_surplus = self.found > self.documents or later.found > later.documents
+        return self.end == later.start and not self.loss and not has_surplus
+
     def is_settled(self) -> bool:
         return self.found == self.documents and not self.loss and not self.doubt
 
@@ -40,6 +47,7 @@ class Gap:
 
 @dataclass
 class Report:
+    role: str
     series: int
     number: int
     # By the clock of its host.
@@ -55,6 +63,7 @@ class Report:
         try:
             told = json.loads(text)
             return cls(
+                words(told["role"]),
                 amount(told["series"]),
                 amount(told["number"]),
                 amount(told["time"]),
@@ -89,7 +98,7 @@ def words(value: str) -> str:
 
 
 @dataclass
-class HostLedger:
+class ShipperLedger:
     latest: Report
     # The lowest number that has arrived or is in a gap.
     first: int
@@ -97,9 +106,17 @@ class HostLedger:
     gaps: List[Gap] = field(default_factory=list)
 
     @classmethod
-    def of_saved(cls, saved: Dict[str, Any]) -> "HostLedger":
+    def of_saved(cls, saved: Dict[str, Any]) -> "ShipperLedger":
         entries, gaps = [Entry(**one) for one in saved["entries"]], [Gap(**one) for one in saved["gaps"]]
         return cls(Report(**saved["latest"]), saved["first"], entries, gaps)
+
+    def is_outdated_by(self, report: Report) -> bool:
+        """Whether the shipper has lost its positions, or has got older ones back. A replay brings old reports late."""
+        latest = self.latest
+        is_later = report.time > latest.time and report.arrived > latest.arrived
+        if report.series == latest.series:
+            return is_later and report.number <= latest.number
+        return report.time > latest.time or report.arrived > latest.arrived + ENDED_SERIES
 
     def is_new(self, report: Report) -> bool:
         """Notes its number. Reports arrive in any order, and again after a replay."""
@@ -130,10 +147,10 @@ class HostLedger:
         recent = (one for one in self.entries if one.arrived >= oldest)
         for entry in sorted(recent, key=lambda one: (one.id, one.start, one.arrived)):
             last = kept[-1] if kept and kept[-1].id == entry.id else None
-            if last and entry.documents:
+            if last and last.doubt and entry.documents:
                 # The file has come back.
-                last.doubt = None
-            if last and last.end == entry.start and max(last.arrived, entry.arrived) < due and not last.loss:
+                last.doubt = last.loss = None
+            if last and last.can_join(entry) and max(last.arrived, entry.arrived) < due:
                 last.end, last.arrived = entry.end, max(last.arrived, entry.arrived)
                 last.path, last.loss, last.doubt = entry.path, entry.loss, entry.doubt
                 last.documents += entry.documents
@@ -147,23 +164,29 @@ class HostLedger:
 class Ledger:
     # When reports were last read.
     read_until: int = 0
-    hosts: Dict[str, HostLedger] = field(default_factory=dict)
+    # By `ROLE@HOST`.
+    shippers: Dict[str, ShipperLedger] = field(default_factory=dict)
 
     @classmethod
     def of_saved(cls, saved: Dict[str, Any]) -> "Ledger":
-        return cls(saved["read_until"], {name: HostLedger.of_saved(one) for name, one in saved["hosts"].items()})
+        return cls(saved["read_until"], {name: ShipperLedger.of_saved(one) for name, one in saved["shippers"].items()})
 
-    def add(self, name: str, report: Report) -> None:
-        host = self.hosts.get(name)
-        is_continued = host and report.series == host.latest.series and report.number > host.latest.number
-        if not host or (report.time > host.latest.time and not is_continued):
-            # The host has lost its positions, or has got older ones back. It sends its files again.
-            losses = [one for one in host.entries if one.loss] if host else []
-            host = self.hosts[name] = HostLedger(report, report.number, losses)
-            if report.time - report.series < YOUNG_SERIES:
-                host.first = 1
-                host.add_gap(1, report.number - 1, report.arrived)
-        elif report.series != host.latest.series or not host.is_new(report):
+    def add(self, host: str, report: Report) -> None:
+        name = f"{report.role}@{host}"
+        known = self.shippers.get(name)
+        if not known or known.is_outdated_by(report):
+            # A new series sends its files again, under other ids.
+            is_same_series = known and known.latest.series == report.series
+            kept = [one for one in known.entries if one.loss or is_same_series] if known else []
+            known = self.shippers[name] = ShipperLedger(report, report.number, kept)
+            if 0 <= report.time - report.series < YOUNG_SERIES:
+                known.first = 1
+                known.add_gap(1, report.number - 1, report.arrived)
+        elif report.series != known.latest.series or not known.is_new(report):
             return
-        host.entries += report.news
+        known.entries += report.news
         report.news = []
+
+
+def host_of(shipper: str) -> str:
+    return shipper.rpartition("@")[2]

@@ -17,7 +17,7 @@ from takeover import take_over
 
 MIB = 1 << 20
 # Bytes in memory: what a source may always hold, what all hold before that is the limit, and the most in one buffer.
-HELD_BY_SOURCE, HELD_BY_ALL, LARGEST_BUFFER = MIB, 32 * MIB, 4 * MIB
+HELD_BY_SOURCE, HELD_BY_ALL, LARGEST_BUFFER = MIB, 32 * MIB, 8 * MIB
 # Quiet files take turns; one step looks at this many.
 CHECKED_AT_ONCE = 300
 # The pause after a search is this many times as long as the search.

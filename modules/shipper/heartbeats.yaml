@@ -13,7 +13,7 @@ receivers:
     include_file_path: true
 {%- endif %}
     start_at: beginning
-    poll_interval: 500ms
+    poll_interval: {{ '1s' if follow and not loop.first else '500ms' }}
     max_concurrent_files: 2
     max_log_size: 1MiB
     include_file_name: false

@@ -52,7 +52,7 @@ receivers:
 {%- endif %}
 {%- endif %}
     start_at: beginning
-    poll_interval: 500ms
+    poll_interval: {{ '1s' if source.is_followed else '500ms' }}
     max_concurrent_files: 64
     max_log_size: {{ source.longest }}
     max_log_size_behavior: split
@@ -156,17 +156,15 @@ processors:
         set(log.cache["file"], XXH3(Concat([resource.attributes["host.name"], log.cache["file"]], " ")))
         where log.cache["path"] != log.attributes["log.file.path"]
       - set(log.cache["path"], log.attributes["log.file.path"]) where log.cache["path"] != log.attributes["log.file.path"]
-      - set(log.attributes["file.offset"], log.attributes["log.file.record_offset"]) where log.attributes["file.shift"] == nil
       - >-
-        set(log.attributes["file.offset"], log.attributes["log.file.record_offset"] + log.attributes["file.shift"])
+        set(log.attributes["log.file.record_offset"], log.attributes["log.file.record_offset"] + log.attributes["file.shift"])
         where log.attributes["file.shift"] != nil
       {#- The index looks up and merges ids that are in order faster than random ones. #}
-      - set(log.attributes["uid"], Concat([log.cache["file"], log.attributes["file.offset"], XXH3(log.body.string)], "-"))
+      - set(log.attributes["uid"], Concat([log.cache["file"], log.attributes["log.file.record_offset"], XXH3(log.body.string)], "-"))
       {#- An earlier file of this name may have had the same line at this offset. #}
       - >-
         set(log.attributes["uid"], Concat([log.attributes["uid"], log.attributes["file.salt"]], ""))
         where log.time_unix_nano == 0 and log.attributes["file.salt"] != nil
-      - delete_key(log.attributes, "log.file.record_offset")
       - delete_key(log.attributes, "file.shift")
       - delete_key(log.attributes, "file.salt")
 service:

@@ -88,12 +88,12 @@ class Following(HostCase):
         self.assert_whole()
 
     def test_a_backlog_that_is_overwritten_is_reported(self):
-        self.write("app.log", ("x" * 1023 + "\n") * 10_240)
+        self.write("app.log", ("x" * 1023 + "\n") * 20_480)
         self.start()
         self.run_for(5, delivers=False)
         self.write("app.log", "", "w")
         self.run_for(25)
-        unread = (10_240 - len(self.lines)) * 1024
+        unread = (20_480 - len(self.lines)) * 1024
         self.assertEqual(self.told("loss"), [f"was overwritten with {unread:,} unread bytes"])
 
     def test_a_deleted_file_is_read_to_its_end_and_closed(self):

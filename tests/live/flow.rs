@@ -39,7 +39,7 @@ const FORGERY: &str = r#"      - set(log.attributes["uid"], "forged") where HasP
 
 fn forge_ids(lab: &Lab) {
     let path = lab.controller.join("modules/shipper/shipper.yaml");
-    let last = "      - delete_key(log.attributes, \"log.file.record_offset\")\n";
+    let last = "      - delete_key(log.attributes, \"file.salt\")\n";
     let template = fs::read_to_string(&path).expect("the template");
     assert!(template.contains(last));
     fs::write(path, template.replace(last, &format!("{last}{FORGERY}"))).expect("written");

@@ -152,3 +152,16 @@ pub(super) fn pattern() -> Kind<String, Scope> {
         cx.fail(diag.label("expected a relative path").help(help))
     })
 }
+
+/// The path of one of the module's `files`.
+pub(super) fn own_file() -> Kind<String, Scope> {
+    text().and_then(|file, cx, scope: &Scope| match scope.file_paths.get() {
+        Some(paths) if !paths.contains(&file.value) => {
+            let known: Vec<&str> = paths.iter().map(String::as_str).collect();
+            let diag = Diag::at(Code::Unresolved, file.span, format!("`{file}` is not a file of the module"));
+            cx.report(suggest(diag, &file, &known, "not in `files`"));
+            Some(file.value)
+        }
+        _ => Some(file.value),
+    })
+}

@@ -2,14 +2,13 @@
 
 use super::files::FileFormat;
 use super::keys::KeyRules;
-use super::kinds::{expr, only_expr, only_template};
+use super::kinds::{expr, only_expr, only_template, own_file};
 use super::names;
 use super::rules::RULE_TWICE;
 use super::scope::Scope;
 use super::texts::{Expr, Template};
-use crate::config::read::report::suggest;
-use crate::config::read::{Kind, Part, arg, child, flag, later, name, node, of, one_of, parts, prop, text};
-use crate::diag::{Code, Diag, Spanned};
+use crate::config::read::{Part, arg, child, flag, later, name, node, of, one_of, parts, prop, text};
+use crate::diag::Spanned;
 use crate::primitives::{HostName, Name, Value};
 
 node! {
@@ -49,19 +48,6 @@ pub(super) fn free_config() -> Part<Option<FreeFormat>, Scope> {
         keys = child("keys", KeyRules::parts()).or_empty(),
         => config.map(|config| FreeFormat { defaults, keys, ..config })
     }
-}
-
-/// The path of one of the module's `files`.
-pub(super) fn own_file() -> Kind<String, Scope> {
-    text().and_then(|file, cx, scope: &Scope| match scope.file_paths.get() {
-        Some(paths) if !paths.contains(&file.value) => {
-            let known: Vec<&str> = paths.iter().map(String::as_str).collect();
-            let diag = Diag::at(Code::Unresolved, file.span, format!("`{file}` is not a file of the module"));
-            cx.report(suggest(diag, &file, &known, "not in `files`"));
-            Some(file.value)
-        }
-        _ => Some(file.value),
-    })
 }
 
 node! {

@@ -1,8 +1,7 @@
 //! Probes and gates: requests to a running service, and conditions for the answers.
 
-use super::kinds::{expr, template, template_of, used_service_name};
+use super::kinds::{expr, own_file, template, template_of, used_service_name};
 use super::names;
-use super::own_file::own_file;
 use super::param_types::ParamType;
 use super::probe_words::{HeartbeatOrigin, HttpMethod, Parse, ProbeOn};
 use super::scope::Scope;

@@ -68,7 +68,10 @@ fn the_template_context_matches_the_documentation() {
             "name": "node2", "address": "10.0.0.2", "number": 2, "labels": {"rack": "a"}, "prefix": "/opt/tiny",
             "zone": null,
         },
-        "instance": {"name": "store-hot@node2", "role": "store-hot", "label": "hot", "ordinal": 2, "tier": "data"},
+        "instance": {
+            "name": "store-hot@node2", "role": "store-hot", "label": "hot", "ordinal": 2, "tier": "data",
+            "config_keys": ["cache.size"],
+        },
         "version": "6.7.0",
         "conf": "/opt/tiny/conf/store-hot/current",
         "dirs": {

@@ -20,7 +20,7 @@ processors:
         set(log.body, {"@timestamp": log.time_unix_nano / 1000000, "id": log.attributes["uid"],
         "host": resource.attributes["host.name"], "source": log.attributes["source"],
         "file": log.attributes["log.file.path"], "message": log.body.string,
-        "file_id": log.attributes["file.id"], "offset": log.attributes["file.offset"]})
+        "file_id": log.attributes["file.id"], "offset": log.attributes["log.file.record_offset"]})
       - set(log.body["level"], log.severity_text) where log.severity_text != ""
       - set(log.cache, log.attributes["fields"]) where IsMap(log.attributes["fields"])
       - delete_key(log.attributes, "fields")
@@ -28,7 +28,7 @@ processors:
       - delete_key(log.attributes, "source")
       - delete_key(log.attributes, "log.file.path")
       - delete_key(log.attributes, "file.id")
-      - delete_key(log.attributes, "file.offset")
+      - delete_key(log.attributes, "log.file.record_offset")
       - merge_maps(log.cache, log.attributes, "insert")
       # A key is repeated for each value below it, so work and result can grow with the square of a line's length.
       - flatten(log.cache) where Len(log.body["message"]) <= 8192

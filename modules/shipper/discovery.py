@@ -206,6 +206,7 @@ class Discovery:
         vanished = [record for record in touched if record.doubt]
         new = [one.record for one in self.new if one.record.source == source.id]
         for path in sorted({record.path for record in vanished + new}):
+            unexplained = [one for one in vanished if one.path == path]
             for rotated in self.neighbours.rotated(path):
                 with suppress(OSError):
                     status = os.stat(rotated)
@@ -213,20 +214,24 @@ class Discovery:
                     if status.st_mtime <= stopped or is_taken:
                         continue
                     if rotated.endswith(COMPRESSED):
-                        self.judge_archive(source, rotated, [one for one in vanished if one.path == path])
+                        self.judge_archive(source, rotated, unexplained)
                     for file in self.opened([rotated]):
                         self.add(source, path, file)
         self.note_names()
 
     def judge_archive(self, source: Source, path: str, vanished: List[Record]) -> None:
-        """It may hold a file that was read to its end. Only gzip tells the size of its content, in its last 4 bytes."""
+        """It may hold one of the vanished files, which it then takes from the list. Only gzip tells the size of its
+        content, in its last 4 bytes."""
+        content = vanished[0] if vanished else None
         if path.endswith(".gz"):
             with open_regular(path) as file:
                 size = int.from_bytes(os.pread(file.fileno(), 4, max(size_of(file) - 4, 0)), "little")
-            vanished = [record for record in vanished if record.size % (1 << 32) == size]
-            for record in vanished:
-                record.doubt = None
-        if not vanished:
+            content = next((record for record in vanished if record.size % (1 << 32) == size), None)
+            if content:
+                content.doubt = None
+        if content:
+            vanished.remove(content)
+        else:
             self.note_loss(Record(source.id, path), "was compressed before the shipper had read it")
 
 

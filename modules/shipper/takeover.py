@@ -6,11 +6,17 @@ from typing import Dict, List
 
 from collector_positions import CollectorPosition
 from followed_file import FollowedFile, Record
-from rotation import family_of
+from rotation import earlier_paths
+
+
+def may_have_been(path: str, earlier: str) -> bool:
+    """Whether it is the same path, that of a link's target, or one after a rotation such as `a.log.1` to `a.log.2`."""
+    is_renumbered = any(path.startswith(one) for one in earlier_paths(path) & earlier_paths(earlier))
+    return is_renumbered or earlier in earlier_paths(path) or os.path.realpath(path) == os.path.realpath(earlier)
 
 
 def take_over(files: List[FollowedFile], positions: List[CollectorPosition]) -> None:
-    """A position that fits several files goes to the one that it names. If a rotation leaves that in doubt, they are
+    """A position goes to the file that it names. If after a rotation it fits several files, they are all
     read from their beginning: doubled lines do less harm than lost ones."""
     known = {position.first_bytes for position in positions if position.first_bytes}
     lengths = sorted({len(first_bytes) for first_bytes in known})
@@ -21,10 +27,7 @@ def take_over(files: List[FollowedFile], positions: List[CollectorPosition]) -> 
             fitting[first_bytes].append(followed.record)
     # The most exact position of a file comes last.
     for position in sorted(positions, key=lambda one: (len(one.first_bytes), one.offset)):
-        records = fitting[position.first_bytes]
-        if len(records) > 1:
-            family = family_of(position.path)
-            records = [record for record in records if family_of(record.path) == family]
+        records = [record for record in fitting[position.first_bytes] if may_have_been(record.path, position.path)]
         if len(records) == 1:
             [record] = records
             # Without a salt its lines keep the ids that the Collector gives them.

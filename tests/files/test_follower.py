@@ -182,6 +182,27 @@ class Following(HostCase):
             self.run_for(30)
         self.assertIn("is not sent", self.reports[-1]["obstacles"][0][2])
 
+    def test_a_position_of_the_collector_goes_only_to_its_own_file(self):
+        for name in ("w-1.log", "w-2.log", "sys.log"):
+            self.write(name, BANNER)
+        read = [mock.Mock(first_bytes=b"banner", offset=9, path=f"{self.logs}/{one}.log") for one in ("w-1", "gone")]
+        with mock.patch("collector_positions.read_all", return_value={"app": read}):
+            self.start("*")
+        self.written.remove("banner 0")
+        self.assert_whole()
+
+    def test_one_vanished_file_explains_only_one_archive(self):
+        self.write("app.log", BANNER)
+        self.start()
+        self.run_for(3)
+        self.stop()
+        for name in ("app.log.1.xz", "app.log.2.xz", "app.log"):
+            self.write(name, "other\n", "w")
+            os.utime(self.logs / name, (time.time() + 1,) * 2)
+        self.start()
+        self.run_for(15)
+        self.assertEqual(self.told("loss"), ["was compressed before the shipper had read it"])
+
     def test_random_rotations_lose_and_double_nothing(self):
         for seed in range(int(os.environ.get("ES_CLUSTER_SEEDS", 10))):
             with self.subTest(seed=seed):

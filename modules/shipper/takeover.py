@@ -16,7 +16,7 @@ def may_have_been(path: str, earlier: str) -> bool:
 
 
 def take_over(files: List[FollowedFile], positions: List[CollectorPosition]) -> None:
-    """A position goes to the file that it names. If after a rotation it fits several files, they are all
+    """A position goes to the file that it names. If it also fits a name that may be a rotated one, both are
     read from their beginning: doubled lines do less harm than lost ones."""
     known = {position.first_bytes for position in positions if position.first_bytes}
     lengths = sorted({len(first_bytes) for first_bytes in known})

@@ -193,7 +193,7 @@ fn instances_with_edits_of_their_own_are_all_counted_and_each_has_its_reason() {
         let mut logs = LogPlatform::new(FILE);
         logs.apply().await.assert_done();
         let own =
-            r#"on "node1" { log-level "debug"; }; on "node2" { log-level "info"; }; on "node3" { log-level "error"; }"#;
+            r#"on "node1" { log-level "debug"; }; on "node2" { log-level "warn"; }; on "node3" { log-level "error"; }"#;
         logs.declare(&edited(FILE, "keep \"30d\"", &format!("keep \"30d\"; {own}")));
         let inventory = logs.observe().await;
         let text = logs.plan_text(&inventory, Detail::Brief);
@@ -209,7 +209,7 @@ fn instances_that_restart_at_the_same_time_are_not_called_one_after_the_other() 
         let mut logs = LogPlatform::new(&file);
         logs.apply().await.assert_done();
         let own =
-            r#"on "node2" { log-level "debug"; }; on "node3" { log-level "warn"; }; on "node4" { log-level "error"; }"#;
+            r#"on "node2" { log-level "debug"; }; on "node3" { log-level "info"; }; on "node4" { log-level "error"; }"#;
         logs.declare(&edited(&file, "logs \"platform\"", &format!("logs \"platform\"; {own}")));
         let inventory = logs.observe().await;
         let text = logs.plan_text(&inventory, Detail::Brief);

@@ -174,9 +174,9 @@ class Restore:
 
     def advise_replay(self) -> None:
         """An indexer's group has moved past the lines that came after the snapshot."""
-        began = self.snapshot["start_time_in_millis"] / 1000
-        since = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(began - INDEXER_LAG))
         for role, index in json.loads(os.environ.get("ES_CLUSTER_INDEXERS", "[]")):
+            began = self.snapshot["start_time_in_millis"] / 1000
+            since = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(began - INDEXER_LAG))
             oldest = time.strftime(f"{index}-%Y.%m.%d", time.gmtime(began - INDEXER_LAG - WRITTEN_FOR))
             dated = re.compile(re.escape(index) + r"-\d{4}\.\d\d\.\d\d")
             if any(dated.fullmatch(target) and target >= oldest for target in self.targets.values()):

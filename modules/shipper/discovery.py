@@ -2,6 +2,7 @@
 
 import os
 import resource
+import stat
 import time
 from collections import defaultdict
 from contextlib import suppress
@@ -14,6 +15,10 @@ from source import Source
 
 # Most seconds from the end of a copy until the truncation of its original is noticed.
 COPY_AGE = 30
+# Most seconds for which a copy is written. A file that grows for longer is a log.
+LONGEST_COPYING = 300
+# Seconds without a change after which a file is unlikely to get further lines.
+ACTIVE_FOR = 24 * 3600
 
 
 class Match(NamedTuple):
@@ -38,21 +43,23 @@ class Discovery:
                     self.matches[inode_of(status)] = Match(source, path)
 
     def run(self) -> None:
-        self.find_by_inode()
+        self.attach_by_inode()
         for followed in list(self.files.values()):
             if followed.file and followed.inode not in self.matches:
-                self.find_replacement(followed)
+                self.attach_replacement(followed)
         orphans = [one for one in self.files.values() if one.is_orphan]
         # An equal copy must not be taken from the file that it belongs to.
-        orphans = [one for one in orphans if not self.find_renamed(one)]
+        orphans = [one for one in orphans if not self.attach_renamed(one)]
         new_by_earlier_name = defaultdict(list)
         for _, (_, path) in self.unknown() if orphans else []:
             for earlier in earlier_paths(os.path.basename(path)):
                 new_by_earlier_name[earlier].append(path)
+        known_paths = {one.record.path for one in self.files.values()} if orphans else set()
         for orphan in orphans:
-            if not self.find_copy(orphan, new_by_earlier_name[os.path.basename(orphan.record.path)]):
-                self.give_up(orphan)
-        self.find_moved()
+            path = orphan.record.path
+            if not self.attach_copy(orphan, new_by_earlier_name[os.path.basename(path)]):
+                self.give_up(orphan, is_rotated=path.startswith(tuple(earlier_paths(path) & known_paths)))
+        self.attach_moved()
         self.note_names()
         self.add_new_files()
 
@@ -84,7 +91,7 @@ class Discovery:
                     return True
         return False
 
-    def find_by_inode(self) -> None:
+    def attach_by_inode(self) -> None:
         """After a start, or when a file system is back. The number of its device may be another one."""
         paths = defaultdict(list)
         for (_, number), match in self.unknown():
@@ -93,7 +100,7 @@ class Discovery:
             if not followed.file and followed.record.inode in paths:
                 self.attach_first_fitting(followed, paths[followed.record.inode])
 
-    def find_replacement(self, followed: FollowedFile) -> None:
+    def attach_replacement(self, followed: FollowedFile) -> None:
         """rsync and editors put a longer copy in the place of a file."""
         with suppress(OSError):
             status = os.fstat(followed.file.fileno()) if followed.file else None
@@ -101,14 +108,14 @@ class Discovery:
                 if os.path.getsize(followed.record.path) >= status.st_size > 0:
                     self.attach_first_fitting(followed, [followed.record.path])
 
-    def find_renamed(self, orphan: FollowedFile) -> bool:
+    def attach_renamed(self, orphan: FollowedFile) -> bool:
         record = orphan.record
         paths = self.neighbours.renamed(record.moved_to or record.path, record.inode)
         # An empty file is the beginning of any other, which may have got its inode.
         paths = [one for one in paths if record.size or record.path in earlier_paths(one)]
         return self.attach_first_fitting(orphan, paths)
 
-    def find_copy(self, orphan: FollowedFile, elsewhere: List[str]) -> bool:
+    def attach_copy(self, orphan: FollowedFile, elsewhere: List[str]) -> bool:
         """logrotate's `copytruncate` makes the copy first."""
         record = orphan.record
         rotated = self.neighbours.rotated(record.path)
@@ -126,7 +133,7 @@ class Discovery:
                     return True
         return False
 
-    def find_moved(self) -> None:
+    def attach_moved(self) -> None:
         """A file that is unpacked again, or moved to another disk, keeps its size and its time."""
         paths = defaultdict(list)
         for _, (source, path) in self.unknown():
@@ -145,10 +152,13 @@ class Discovery:
             self.files[lost.record.id] = lost
             self.touched.append(lost)
 
-    def give_up(self, orphan: FollowedFile) -> None:
-        if orphan.record.inode:
-            orphan.record.doubt = "went away while the shipper did not watch it; it may have had further lines"
-        orphan.end("went away" if orphan.record.inode else "was overwritten")
+    def give_up(self, orphan: FollowedFile, is_rotated: bool) -> None:
+        record = orphan.record
+        if record.inode:
+            record.doubt = "went away while the shipper did not watch it; it may have had further lines"
+            watched_until = self.sources[record.source].followed_until or time.time()
+            record.was_active = not (is_rotated or record.moved_to) and watched_until - record.modified < ACTIVE_FOR
+        orphan.end("went away" if record.inode else "was overwritten")
         self.touched.append(orphan)
 
     def note_names(self) -> None:
@@ -167,7 +177,10 @@ class Discovery:
         known = {one.record.path: one for one in self.open.values() if one.unmatched_since is None}
         # Each file may need a second descriptor for its handover.
         most = resource.getrlimit(resource.RLIMIT_NOFILE)[0] // 2 - 50
-        for inode, (source, path) in self.unknown():
+        unknown = dict(self.unknown())
+        for source in self.sources.values():
+            source.copies_since = {inode: since for inode, since in source.copies_since.items() if inode in unknown}
+        for inode, (source, path) in unknown.items():
             if len(self.open) >= most and source.is_reported:
                 source.matches.unreadable[path] = f"the shipper follows {most:,} files already"
                 continue
@@ -184,12 +197,17 @@ class Discovery:
         """A fresh copy waits for the truncation of its original. Without that, the name decides: `a.log.1` is a copy of
         `a.log`, and `a-1.log` is the log of another process."""
         copied = [one.record.path for one in originals if may_be_copy(file, one)]
-        if copied and abs(time.time() - os.fstat(file.fileno()).st_ctime) < COPY_AGE:
-            source.search_soon(self.now)
-            return
+        status = os.fstat(file.fileno())
+        is_fresh = abs(time.time() - status.st_ctime) < COPY_AGE
+        if copied and is_fresh:
+            first_seen = source.copies_since.setdefault(inode_of(status), self.now)
+            if self.now - first_seen < LONGEST_COPYING:
+                source.search_soon(self.now)
+                return
         record = self.add(source, path, file)
-        if path.startswith(tuple(copied)):
+        if not is_fresh and path.startswith(tuple(copied)):
             record.delivered = record.reported = record.size
+            record.is_copy = True
 
     def add(self, source: Source, path: str, file: IO[bytes]) -> Record:
         record = Record(source.id, path, salt=None if source.is_reported else "")
@@ -208,15 +226,18 @@ class Discovery:
         for path in sorted({record.path for record in vanished + new}):
             unexplained = [one for one in vanished if one.path == path]
             for rotated in self.neighbours.rotated(path):
-                with suppress(OSError):
+                try:
                     status = os.stat(rotated)
-                    is_taken = source.excluded(rotated) or inode_of(status) in self.matches
-                    if status.st_mtime <= stopped or is_taken:
+                    is_known = inode_of(status) in self.matches or inode_of(status) in self.open
+                    is_candidate = stat.S_ISREG(status.st_mode) and not is_known and not source.excluded(rotated)
+                    if not is_candidate or status.st_mtime <= stopped:
                         continue
                     if rotated.endswith(COMPRESSED):
                         self.judge_archive(source, rotated, unexplained)
-                    for file in self.opened([rotated]):
-                        self.add(source, path, file)
+                    else:
+                        self.add(source, path, open_regular(rotated))
+                except OSError as error:
+                    self.note_loss(Record(source.id, rotated), f"was rotated, and can't be read: {error.strerror}")
         self.note_names()
 
     def judge_archive(self, source: Source, path: str, vanished: List[Record]) -> None:

@@ -41,6 +41,10 @@ class Record:
     # Why lines are lost, and why that is unknown.
     loss: Optional[str] = None
     doubt: Optional[str] = None
+    # With a doubt: whether further lines are likely.
+    was_active: bool = False
+    # It was taken for a copy of another file, so none of its lines was sent.
+    is_copy: bool = False
 
 
 class Part(NamedTuple):

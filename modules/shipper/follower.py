@@ -47,6 +47,8 @@ class Follower:
         self.no_search_before = 0.0
         # A crash would give such a file another salt, and double its lines.
         self.has_unsaved_salt = False
+        # Otherwise a file of today may be forgotten, and its salt looks free.
+        self.knows_all_salts = sum(bool(one.record.ended) for one in self.files.values()) < MOST_REMEMBERED
 
     def assign_sources(self) -> None:
         """The declaration may have changed. A source with a new name reads its files from their beginning."""
@@ -117,6 +119,7 @@ class Follower:
     def forget_ended(self) -> None:
         ended = [one for one in self.files.values() if one.record.ended and one not in self.lively]
         ended.sort(key=lambda one: one.record.ended or 0, reverse=True)
+        self.knows_all_salts = len(ended) < MOST_REMEMBERED
         oldest = time.time() - REMEMBERED_FOR
         for place, followed in enumerate(ended):
             record = followed.record
@@ -170,6 +173,9 @@ class Follower:
         record, source = followed.record, self.sources[followed.record.source]
         if followed.is_orphan:
             return
+        if record.is_copy and followed.waiting:
+            self.judge_again(followed, now)
+            return
         self.release(followed, now)
         if followed.buffer and not followed.part:
             if record.salt is None:
@@ -186,6 +192,16 @@ class Follower:
             followed.beginning = b""
             del self.lively[followed]
 
+    def judge_again(self, copy: FollowedFile, now: float) -> None:
+        """It has grown, so it may be a log that only begins like another one. The next search takes it as new."""
+        if copy.file and copy.unmatched_since is None:
+            copy.close()
+            self.forget([copy])
+            del self.lively[copy]
+            self.sources[copy.record.source].next_search = now
+        else:
+            copy.record.is_copy = False
+
     def release(self, followed: FollowedFile, now: float) -> None:
         """Closes a file that no source matches, once its writer has had time to open the next one."""
         if not followed.file or followed.unmatched_since is None:
@@ -193,7 +209,8 @@ class Follower:
         try:
             is_deleted = not os.fstat(followed.file.fileno()).st_nlink
         except OSError:
-            is_deleted = True
+            # `read` reports the error.
+            return
         quiet = now - max(followed.changed, followed.unmatched_since)
         if is_deleted:
             is_due = now - followed.unmatched_since >= DELETED_UNREAD if followed.unread else quiet >= DELETED_READ
@@ -210,7 +227,7 @@ class Follower:
         """It follows from the name and the first line, so it is the same after a loss of the positions."""
         first_line = followed.buffer[:200].partition(b"\n")[0]
         salt = hashlib.sha256(os.fsencode(family_of(followed.record.path)) + first_line).hexdigest()[:8]
-        if salt in self.salts:
+        if salt in self.salts or not self.knows_all_salts:
             salt, self.has_unsaved_salt = followed.record.id[:8], True
         self.salts.add(salt)
         return salt

@@ -1,6 +1,6 @@
 """Finds the files of a shipper's sources. As a program it prints what they match, as JSON.
 
-    python3 - SOURCES <log_files.py
+    python3 - SOURCES HOST <log_files.py
 
 Plans run it on hosts that have no shipper yet, so it imports no other file of the module.
 """
@@ -167,7 +167,7 @@ def why_nothing(glob: str, matches: Matches) -> Optional[str]:
     return f"names a file that is {kind}: {glob}" if kind else f"matches no file: {glob}"
 
 
-def survey(sources: List[Dict[str, Any]]) -> Iterator[Dict[str, Any]]:
+def survey(sources: List[Dict[str, Any]], host: str) -> Iterator[Dict[str, Any]]:
     taken: Set[Inode] = set()
     for source in sources:
         matches = Search(source["exclude"]).find(source["include"])
@@ -178,11 +178,13 @@ def survey(sources: List[Dict[str, Any]]) -> Iterator[Dict[str, Any]]:
         if source["written"] and matches.files and not sizes:
             unmatched.append("matches only files of an earlier `logs` line")
         yield {
-            **{key: source[key] for key in ("host", "line", "is_followed")},
+            "host": host,
+            "line": source["line"],
+            "is_followed": source["is_followed"],
             "files": len(sizes),
             "bytes": sum(sizes.values()),
-            "unreadable": [f"{source['host']}:{shown(path)}" for path in sorted(unreadable)[:MOST_NAMED]],
-            "unmatched": [f'{source["host"]}: logs "{source["line"]}" {why}' for why in unmatched],
+            "unreadable": [f"{host}:{shown(path)}" for path in sorted(unreadable)[:MOST_NAMED]],
+            "unmatched": [f'{host}: logs "{source["line"]}" {why}' for why in unmatched],
         }
 
 
@@ -191,4 +193,4 @@ def is_forbidden(path: str) -> bool:
 
 
 if __name__ == "__main__":
-    json.dump(list(survey(json.loads(sys.argv[1]))), sys.stdout)
+    json.dump(list(survey(json.loads(sys.argv[1]), sys.argv[2])), sys.stdout)

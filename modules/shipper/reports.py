@@ -32,6 +32,7 @@ def take_news(follower: Follower) -> List[Dict[str, Any]]:
                     "documents": record.documents,
                     "loss": record.loss,
                     "doubt": record.doubt,
+                    "was_active": record.was_active,
                 }
             )
             room -= len(json.dumps(news[-1]))

@@ -5,7 +5,7 @@ import time
 from typing import Any, Dict, Optional
 
 from entries import EntryFormat
-from log_files import Matches, Search, pattern_of, stamp_of
+from log_files import Inode, Matches, Search, pattern_of, stamp_of
 
 # Seconds between two searches while no folder changes. New permissions of a file do not show in its folder.
 SEARCH_EVERY = 60
@@ -32,6 +32,8 @@ class Source:
         # Readings of the monotonic clock.
         self.next_search = 0.0
         self.last_delivery = 0.0
+        # When each new file that may be a copy was first seen.
+        self.copies_since: Dict[Inode, float] = {}
 
     def names(self, path: str) -> bool:
         return bool(self.included(path)) and not self.excluded(path)

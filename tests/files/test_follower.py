@@ -105,15 +105,57 @@ class Following(HostCase):
         self.assert_whole()
         self.assertFalse(any(one.file for one in self.work.follower.files.values()))
 
-    def test_a_file_that_goes_away_in_a_pause_is_reported(self):
+    def test_files_that_go_away_in_a_pause_are_reported_with_the_chance_of_further_lines(self):
+        active = {"app.log": True, "app-2.log": True, "app.log.7": False, "old.log": False}
+        for name in active:
+            self.write(name, numbered(name, 3))
+        os.utime(self.logs / "old.log", (0, 0))
+        self.start("*")
+        self.run_for(3)
+        self.stop()
+        for name in active:
+            os.remove(self.logs / name)
+        self.start("*")
+        self.run_for(15)
+        doubted = [one for report in self.reports for one in report["news"] if one["doubt"]]
+        self.assertEqual({os.path.basename(one["path"]): one["was_active"] for one in doubted}, active)
+
+    def test_an_archive_of_a_pause_that_cannot_be_opened_is_reported(self):
         self.write("app.log", BANNER)
         self.start()
         self.run_for(3)
         self.stop()
-        os.remove(self.logs / "app.log")
-        self.start()
+        os.rename(self.logs / "app.log", self.logs / "app.log.1.gz")
+        os.utime(self.logs / "app.log.1.gz", (time.time() + 1,) * 2)
+        with mock.patch("discovery.open_regular", side_effect=PermissionError(13, "Permission denied")):
+            self.start()
         self.run_for(15)
-        self.assertEqual(len(self.told("doubt")), 1)
+        self.assertEqual(self.told("loss"), ["was rotated, and can't be read: Permission denied"])
+
+    def test_a_supposed_copy_that_gets_lines_of_its_own_is_read_whole(self):
+        self.write("app.log", BANNER)
+        self.start()
+        with mock.patch("discovery.COPY_AGE", 0):
+            self.write("app.log.2", BANNER)
+            self.run_for(5)
+            self.write("app.log.2", "of worker 2\n")
+            self.assert_whole()
+
+    def test_a_file_that_keeps_growing_like_another_one_is_read(self):
+        self.start()
+        for number in range(20):
+            for name in ("app.log", "app.log.2"):
+                self.write(name, f"tick {number}\n")
+                self.run_for(10)
+        self.assert_whole()
+
+    def test_the_salt_of_a_forgotten_file_is_not_used_again(self):
+        with mock.patch("follower.MOST_REMEMBERED", 1):
+            self.start()
+            for run in range(5):
+                self.write("app.log", f"begins\nrun {run}\n", "w")
+                self.run_for(15)
+        self.assertEqual(len(self.salts), 5)
 
     def test_a_file_that_is_no_longer_declared_is_not_read(self):
         self.write("app.log", BANNER)

@@ -46,6 +46,14 @@ class Auditing(unittest.TestCase):
         self.assertIn("has stopped reporting", said(ledger_of(1), 500_000))
         self.assertIn("has sent no report", said(ledger_of(), 0))
 
+    def test_a_vanished_file_leaves_its_source_unknown_if_it_was_active(self):
+        for was_active, kind in ((True, "unknown"), (False, "note")):
+            ledger = ledger_of()
+            gone = dict(json.loads(report(1))["news"][0], documents=0, doubt="went away", was_active=was_active)
+            ledger.add("app1", Report.parse(report(1, news=[gone]), 1000))
+            told = account(ledger, ["a@app1"], 1001)
+            self.assertEqual((told["findings"][0]["kind"], told["sources"][0]["unknown_hosts"]), (kind, was_active))
+
     def test_neither_another_role_nor_a_clock_that_steps_back_ends_a_finding(self):
         ledger = ledger_of(1)
         for text in (report(1, role="b", series=5, time=9), report(2, time=0, news=[]), report(1)):

@@ -27,6 +27,6 @@ class Surveying(HostCase):
         causes = {"typo": "matches no file", "app": "a folder", "app/a.log,/b.log": "a comma", "pipe": "no regular"}
         for glob, cause in causes.items():
             globs = [f"{self.logs}/app/*.log", f"{self.logs}/{glob}"]
-            [row] = survey([dict(host="h", line="app", is_followed=True, written=globs, include=globs, exclude=[])])
+            [row] = survey([dict(line="app", is_followed=True, written=globs, include=globs, exclude=[])], "h")
             self.assertEqual((row["files"], row["bytes"], len(row["unmatched"])), (1, 5, 1))
             self.assertIn(cause, row["unmatched"][0])

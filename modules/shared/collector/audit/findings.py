@@ -39,7 +39,7 @@ def of_file(host: str, entries: List[Entry], due: int) -> Iterator[Finding]:
     if loss:
         yield Finding(*place, loss, "missing")
     elif doubt:
-        yield Finding(*place, doubt, "note")
+        yield Finding(*place, doubt, "unknown" if any(one.was_active for one in entries) else "note")
 
 
 def of_shipper(host: str, shipper: ShipperLedger, due: int) -> Iterator[Finding]:
@@ -81,12 +81,13 @@ def account(ledger: Ledger, shippers: List[str], due: int) -> Dict[str, Any]:
 
 
 def summary(rows: List[Dict[str, Any]], findings: List[Finding]) -> Dict[str, Any]:
-    unknown = {one.host for one in findings if one.kind == "unknown"}
+    unknown = {(one.host, one.source) for one in findings if one.kind == "unknown"}
     incomplete = Counter(source for _, source, _ in {one[:3] for one in findings if one.kind == "missing"})
     sources: Dict[str, Any] = defaultdict(Counter)
     for row in rows:
         sums = {key: row[key] for key in ("files", "bytes", "waiting")}
-        sources[row["source"]].update(sums, hosts=1, unknown_hosts=int(row["host"] in unknown))
+        is_unknown = (row["host"], "") in unknown or (row["host"], row["source"]) in unknown
+        sources[row["source"]].update(sums, hosts=1, unknown_hosts=int(is_unknown))
     findings = sorted(set(findings), key=lambda one: (one.kind == "note", one))
     return {
         "sources": [{"source": name, **sources[name], "incomplete": incomplete[name]} for name in sorted(sources)],

@@ -25,6 +25,8 @@ class Entry:
     loss: Optional[str]
     doubt: Optional[str]
     arrived: int
+    # With a doubt: whether further lines are likely.
+    was_active: bool = False
     found: int = 0
 
     def can_join(self, later: "Entry") -> bool:
@@ -83,7 +85,7 @@ def parse_entry(told: Dict[str, Any], arrived: int) -> Entry:
     file_id, source, path = (words(told[key]) for key in ("id", "source", "path"))
     start, end, documents = (amount(told[key]) for key in ("start", "end", "documents"))
     loss, doubt = (words(told[key]) if told[key] else None for key in ("loss", "doubt"))
-    return Entry(file_id, source, path, start, end, documents, loss, doubt, arrived)
+    return Entry(file_id, source, path, start, end, documents, loss, doubt, arrived, bool(told.get("was_active")))
 
 
 def amount(value: object) -> int:
@@ -152,7 +154,7 @@ class ShipperLedger:
                 last.doubt = last.loss = None
             if last and last.can_join(entry) and max(last.arrived, entry.arrived) < due:
                 last.end, last.arrived = entry.end, max(last.arrived, entry.arrived)
-                last.path, last.loss, last.doubt = entry.path, entry.loss, entry.doubt
+                last.path, last.loss, last.doubt, last.was_active = entry.path, entry.loss, entry.doubt, entry.was_active
                 last.documents += entry.documents
                 last.found += entry.found
             else:

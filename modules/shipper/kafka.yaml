@@ -21,6 +21,8 @@ exporters:
     producer:
       required_acks: -1
       compression: zstd
+      compression_params:
+        level: 1
       linger: 0s
       allow_auto_topic_creation: false
     retry_on_failure:

@@ -10,6 +10,12 @@ processors:
   transform/document:
     error_mode: ignore
     log_statements:
+    # A sender can repeat a key. Statements would read the first value, and the exporter the last.
+    - conditions:
+      - not IsString(log.body) and IsMap(log.body)
+      statements:
+      - merge_maps(log.cache, log.body, "upsert")
+      - set(log.body, log.cache)
     # A receiver that tries again sends the records that have been changed here.
     - conditions:
       - log.attributes["index.day"] == nil
@@ -22,7 +28,7 @@ processors:
         "file": log.attributes["log.file.path"], "message": log.body.string,
         "file_id": log.attributes["file.id"], "offset": log.attributes["log.file.record_offset"]})
       - set(log.body["level"], log.severity_text) where log.severity_text != ""
-      - set(log.cache, log.attributes["fields"]) where IsMap(log.attributes["fields"])
+      - set(log.cache, log.attributes["fields"]) where log.attributes["fields"] != nil and IsMap(log.attributes["fields"])
       - delete_key(log.attributes, "fields")
       - delete_key(log.attributes, "uid")
       - delete_key(log.attributes, "source")
@@ -58,10 +64,7 @@ processors:
     - conditions:
       - IsMap(log.body)
       statements:
-      # A sender can repeat a key. Statements would read the first value, and the exporter the last.
-      - merge_maps(log.cache, log.body, "upsert")
-      - delete_key(log.cache, "id")
-      - set(log.body, log.cache)
+      - delete_key(log.body, "id")
       - >-
         set(log.body["id"], Concat([log.attributes["index.uid"], Substring(SHA256(Concat([log.body["source"], log.body["host"],
         log.body["message"]], "\u001f")), 0, 32)], "-")) where log.attributes["index.uid"] != nil

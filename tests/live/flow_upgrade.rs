@@ -157,7 +157,7 @@ fn await_heartbeats(lab: &Lab, ask: Ask<'_>) -> Vec<IndexedBeat> {
     let mut beats = BTreeMap::new();
     until("all heartbeats", Duration::from_mins(3), || {
         beats.clear();
-        for document in documents(ask, &json!({"term": {"source": "heartbeat"}})).unwrap_or_default() {
+        for document in documents(ask, &json!({"exists": {"field": "heartbeat.number"}})).unwrap_or_default() {
             let arrived = humantime::parse_rfc3339(document["arrived"].as_str().expect("a text")).expect("a time");
             let written = number(&document["heartbeat"]["written"]);
             let beat = IndexedBeat { written, delay: millis(arrived) - written };

@@ -160,7 +160,7 @@ impl FlowingLab {
 /// How many numbers the index lacks below the highest one of each series.
 fn gaps(ask: Ask<'_>) -> usize {
     let mut by_series: BTreeMap<String, Vec<usize>> = BTreeMap::new();
-    for document in documents(ask, &json!({"term": {"source": "heartbeat"}})).expect("an answer") {
+    for document in documents(ask, &json!({"exists": {"field": "heartbeat.number"}})).expect("an answer") {
         let number = document["heartbeat"]["number"].to_string().trim_matches('"').parse().expect("a number");
         by_series.entry(document["heartbeat"]["series"].to_string()).or_default().push(number);
     }

@@ -129,12 +129,14 @@ fn each_file_is_whole_in_the_index_or_is_named() {
         let is_complete = logs.is_complete(log);
         if logs.unwatched.contains(&log) {
             assert!(is_complete || !named.is_empty(), "log {log} lacks lines, and is not named");
-            assert!(!is_complete || named.iter().all(|one| one["kind"] == "note"), "it is complete: {named:?}");
+            // A vanished file leaves the same traces with and without further lines.
+            assert!(!is_complete || named.iter().all(|one| one["kind"] == "unknown"), "it is complete: {named:?}");
         } else {
             assert!(is_complete && named.is_empty(), "log {log}, complete: {is_complete}, {named:?}");
         }
         *tally.entry((is_complete, !named.is_empty())).or_default() += 1;
     }
+    platform.lab.esplan(&["status"]).expect(4);
     println!("logs by (complete, named): {tally:?}");
     assert!(tally.contains_key(&(false, true)) && tally.contains_key(&(true, false)), "the seed tries too little");
 }

@@ -58,7 +58,7 @@ class Discovery:
         for orphan in orphans:
             path = orphan.record.path
             if not self.attach_copy(orphan, new_by_earlier_name[os.path.basename(path)]):
-                self.give_up(orphan, is_rotated=path.startswith(tuple(earlier_paths(path) & known_paths)))
+                self.give_up(orphan, has_rotated_name=bool(earlier_paths(path) & known_paths))
         self.attach_moved()
         self.note_names()
         self.add_new_files()
@@ -152,12 +152,13 @@ class Discovery:
             self.files[lost.record.id] = lost
             self.touched.append(lost)
 
-    def give_up(self, orphan: FollowedFile, is_rotated: bool) -> None:
+    def give_up(self, orphan: FollowedFile, has_rotated_name: bool) -> None:
         record = orphan.record
         if record.inode:
             record.doubt = "went away while the shipper did not watch it; it may have had further lines"
             watched_until = self.sources[record.source].followed_until or time.time()
-            record.was_active = not (is_rotated or record.moved_to) and watched_until - record.modified < ACTIVE_FOR
+            is_rotated = record.moved_to or (has_rotated_name and not record.has_grown)
+            record.was_active = not is_rotated and watched_until - record.modified < ACTIVE_FOR
         orphan.end("went away" if record.inode else "was overwritten")
         self.touched.append(orphan)
 
@@ -167,7 +168,7 @@ class Discovery:
             if match and match.source.is_followed:
                 followed.unmatched_since = record.moved_to = None
                 if (record.source, record.path) != (match.source.id, match.path):
-                    record.source, record.path = match.source.id, match.path
+                    record.source, record.path, record.has_grown = match.source.id, match.path, False
                     self.touched.append(followed)
             elif followed.unmatched_since is None:
                 followed.unmatched_since, record.moved_to = self.now, followed.present_path()
@@ -226,12 +227,15 @@ class Discovery:
         for path in sorted({record.path for record in vanished + new}):
             unexplained = [one for one in vanished if one.path == path]
             for rotated in self.neighbours.rotated(path):
+                status = self.status_if_unknown(rotated)
+                if not status or source.excluded(rotated):
+                    continue
+                if status.st_mtime <= stopped:
+                    # gzip keeps the time of the file.
+                    with suppress(OSError):
+                        take_packed(rotated, unexplained, modified=int(status.st_mtime))
+                    continue
                 try:
-                    status = os.stat(rotated)
-                    is_known = inode_of(status) in self.matches or inode_of(status) in self.open
-                    is_candidate = stat.S_ISREG(status.st_mode) and not is_known and not source.excluded(rotated)
-                    if not is_candidate or status.st_mtime <= stopped:
-                        continue
                     if rotated.endswith(COMPRESSED):
                         self.judge_archive(source, rotated, unexplained)
                     else:
@@ -240,20 +244,35 @@ class Discovery:
                     self.note_loss(Record(source.id, rotated), f"was rotated, and can't be read: {error.strerror}")
         self.note_names()
 
+    def status_if_unknown(self, path: str) -> Optional[os.stat_result]:
+        """Of a regular file that is neither matched nor followed."""
+        with suppress(OSError):
+            status = os.stat(path)
+            is_known = inode_of(status) in self.matches or inode_of(status) in self.open
+            return status if stat.S_ISREG(status.st_mode) and not is_known else None
+        return None
+
     def judge_archive(self, source: Source, path: str, vanished: List[Record]) -> None:
-        """It may hold one of the vanished files, which it then takes from the list. Only gzip tells the size of its
-        content, in its last 4 bytes."""
-        content = vanished[0] if vanished else None
-        if path.endswith(".gz"):
-            with open_regular(path) as file:
-                size = int.from_bytes(os.pread(file.fileno(), 4, max(size_of(file) - 4, 0)), "little")
-            content = next((record for record in vanished if record.size % (1 << 32) == size), None)
-            if content:
-                content.doubt = None
-        if content:
-            vanished.remove(content)
-        else:
+        """It may hold one of the vanished files, which it then takes from the list."""
+        if vanished and not path.endswith(".gz"):
+            del vanished[0]
+        elif not take_packed(path, vanished):
             self.note_loss(Record(source.id, path), "was compressed before the shipper had read it")
+
+
+def take_packed(archive: str, vanished: List[Record], modified: Optional[int] = None) -> bool:
+    """Ends the doubt about a file that the archive holds unchanged, and takes it from the list. Only gzip tells the
+    size of its content, in its last 4 bytes."""
+    if not archive.endswith(".gz"):
+        return False
+    with open_regular(archive) as file:
+        size = int.from_bytes(os.pread(file.fileno(), 4, max(size_of(file) - 4, 0)), "little")
+    for record in vanished:
+        if record.size % (1 << 32) == size and modified in (None, record.modified):
+            record.doubt = None
+            vanished.remove(record)
+            return True
+    return False
 
 
 def may_be_copy(file: IO[bytes], original: FollowedFile) -> bool:

@@ -1,5 +1,6 @@
 """One log file from its first byte to its deletion, under all its names. An overwritten file is another one."""
 
+import errno
 import hashlib
 import os
 import stat
@@ -41,6 +42,8 @@ class Record:
     # Why lines are lost, and why that is unknown.
     loss: Optional[str] = None
     doubt: Optional[str] = None
+    # Under this name.
+    has_grown: bool = False
     # With a doubt: whether further lines are likely.
     was_active: bool = False
     # It was taken for a copy of another file, so none of its lines was sent.
@@ -61,7 +64,7 @@ def open_regular(path: str) -> IO[bytes]:
     file = open(path, "rb", 0, opener=lambda name, flags: os.open(name, flags | os.O_NONBLOCK | os.O_NOCTTY))
     if not stat.S_ISREG(os.fstat(file.fileno()).st_mode):
         file.close()
-        raise FileNotFoundError(path)
+        raise FileNotFoundError(errno.ENOENT, "No regular file", path)
     return file
 
 
@@ -164,6 +167,9 @@ class FollowedFile:
         status = os.fstat(descriptor)
         size = status.st_size
         digest, beginning = digest_of(self.file, size), os.pread(descriptor, SAMPLE, 0)
+        if record.is_copy and size > record.delivered and self.is_in(self.file):
+            # It has grown, so it may be a log that only begins like another one.
+            record.is_copy, record.delivered, record.reported = False, 0, 0
         start = record.delivered + self.held
         is_in_hole = record.salt is None and not self.held and os.pread(descriptor, 1, start) == b"\0"
         if is_in_hole:
@@ -175,7 +181,7 @@ class FollowedFile:
         if size_of(self.file) < size or digest_of(self.file, size) != digest:
             return True
         if size > record.size:
-            self.changed, self.beginning = now, beginning
+            self.changed, self.beginning, record.has_grown = now, beginning, True
         record.size, record.digest, self.stamp = size, digest, (size, status.st_ctime_ns)
         record.modified = int(status.st_mtime)
         self.buffer += data

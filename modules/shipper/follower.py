@@ -173,9 +173,6 @@ class Follower:
         record, source = followed.record, self.sources[followed.record.source]
         if followed.is_orphan:
             return
-        if record.is_copy and followed.waiting:
-            self.judge_again(followed, now)
-            return
         self.release(followed, now)
         if followed.buffer and not followed.part:
             if record.salt is None:
@@ -192,16 +189,6 @@ class Follower:
             followed.beginning = b""
             del self.lively[followed]
 
-    def judge_again(self, copy: FollowedFile, now: float) -> None:
-        """It has grown, so it may be a log that only begins like another one. The next search takes it as new."""
-        if copy.file and copy.unmatched_since is None:
-            copy.close()
-            self.forget([copy])
-            del self.lively[copy]
-            self.sources[copy.record.source].next_search = now
-        else:
-            copy.record.is_copy = False
-
     def release(self, followed: FollowedFile, now: float) -> None:
         """Closes a file that no source matches, once its writer has had time to open the next one."""
         if not followed.file or followed.unmatched_since is None:
@@ -209,7 +196,9 @@ class Follower:
         try:
             is_deleted = not os.fstat(followed.file.fileno()).st_nlink
         except OSError:
-            # `read` reports the error.
+            # `read` reports the error. Once it is closed, the next search finds it again or reports a doubt.
+            if now - followed.unmatched_since >= DELETED_UNREAD:
+                followed.close()
             return
         quiet = now - max(followed.changed, followed.unmatched_since)
         if is_deleted:

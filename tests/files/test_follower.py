@@ -106,11 +106,12 @@ class Following(HostCase):
         self.assertFalse(any(one.file for one in self.work.follower.files.values()))
 
     def test_files_that_go_away_in_a_pause_are_reported_with_the_chance_of_further_lines(self):
-        active = {"app.log": True, "app-2.log": True, "app.log.7": False, "old.log": False}
+        active = {"app.log": True, "app.log.2": True, "app.7.log": False, "old.log": False}
         for name in active:
             self.write(name, numbered(name, 3))
         os.utime(self.logs / "old.log", (0, 0))
         self.start("*")
+        self.write("app.log.2", "of worker 2\n")
         self.run_for(3)
         self.stop()
         for name in active:
@@ -139,6 +140,7 @@ class Following(HostCase):
             self.write("app.log.2", BANNER)
             self.run_for(5)
             self.write("app.log.2", "of worker 2\n")
+            os.remove(self.logs / "app.log.2")
             self.assert_whole()
 
     def test_a_file_that_keeps_growing_like_another_one_is_read(self):
@@ -203,6 +205,17 @@ class Following(HostCase):
         self.run_for(15)
         (self.logs / "app.log.1").write_text(BANNER)
         os.utime(self.logs / "app.log.1", (1000, 1000))
+        self.assert_whole()
+
+    def test_an_archive_with_the_size_and_time_of_a_read_file_leaves_no_doubt(self):
+        self.write("app.log", BANNER)
+        self.start()
+        self.run_for(15)
+        self.stop()
+        (self.logs / "app.log.1.gz").write_bytes(gzip.compress(BANNER.encode()))
+        shutil.copystat(self.logs / "app.log", self.logs / "app.log.1.gz")
+        os.remove(self.logs / "app.log")
+        self.start()
         self.assert_whole()
 
     def test_a_salt_stays_taken_when_its_file_has_another_name(self):

@@ -157,7 +157,9 @@ def is_folder(entry: "os.DirEntry[str]") -> bool:
 def why_nothing(glob: str, matches: Matches) -> Optional[str]:
     """Why a glob as the user wrote it reads no file; `None` if it reads one, or if that is unknown."""
     fits = pattern_of(glob).fullmatch
-    if matches.unreadable or any(map(fits, matches.files)):
+    fixed = re.split(r"[*?[{\\]", os.path.normpath(glob))[0]
+    may_be_hidden = any(path.startswith(fixed) or fixed.startswith(path) for path in matches.unreadable)
+    if may_be_hidden or any(map(fits, matches.files)):
         return None
     if ",/" in alternatives(glob)[0]:
         return f"has a comma; separate paths with a blank: {glob}"
@@ -184,7 +186,7 @@ def survey(sources: List[Dict[str, Any]], host: str) -> Iterator[Dict[str, Any]]
             "files": len(sizes),
             "bytes": sum(sizes.values()),
             "unreadable": [f"{host}:{shown(path)}" for path in sorted(unreadable)[:MOST_NAMED]],
-            "unmatched": [f'{host}: logs "{source["line"]}" {why}' for why in unmatched],
+            "unmatched": [{"host": host, "text": f'logs "{source["line"]}" {why}'} for why in unmatched],
         }
 
 

@@ -3,7 +3,7 @@
 import os
 
 from host import HostCase
-from log_files import Search, survey
+from log_files import Matches, Search, survey, why_nothing
 
 
 class Surveying(HostCase):
@@ -29,4 +29,9 @@ class Surveying(HostCase):
             globs = [f"{self.logs}/app/*.log", f"{self.logs}/{glob}"]
             [row] = survey([dict(line="app", is_followed=True, written=globs, include=globs, exclude=[])], "h")
             self.assertEqual((row["files"], row["bytes"], len(row["unmatched"])), (1, 5, 1))
-            self.assertIn(cause, row["unmatched"][0])
+            self.assertIn(cause, row["unmatched"][0]["text"])
+
+    def test_an_unreadable_folder_excuses_only_the_globs_that_lead_through_it(self):
+        matches = Matches({}, {"/log/deep/closed": "Permission denied"}, {}, {})
+        self.assertIsNone(why_nothing("/log/deep/**/*.log", matches))
+        self.assertIn("matches no file", why_nothing("/log/typo/*.log", matches))

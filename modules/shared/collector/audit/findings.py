@@ -6,7 +6,7 @@ from typing import Any, Dict, Iterator, List, NamedTuple
 from ledger import Entry, Ledger, ShipperLedger, host_of
 
 # Milliseconds after the due time of its last report in which a host must send the next one.
-SILENT_AFTER = 120_000
+SILENT_AFTER = 90_000
 # Most findings in an account, and most rows for hosts and sources. es_cluster reads 1 MiB.
 MOST_FINDINGS, MOST_ROWS = 300, 3000
 

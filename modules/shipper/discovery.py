@@ -10,8 +10,8 @@ from typing import IO, Dict, Iterator, List, NamedTuple, Optional, Tuple
 
 from followed_file import SAMPLE, FollowedFile, Record, digest_of, open_regular, size_of, unread_loss
 from log_files import COMPRESSED, Inode, inode_of
-from rotation import Neighbours, earlier_paths
-from source import Source
+from rotation import Neighbours, earlier_paths, family_of
+from source import STAMP_PRECISION, Source
 
 # Most seconds from the end of a copy until the truncation of its original is noticed.
 COPY_AGE = 30
@@ -54,11 +54,9 @@ class Discovery:
         for _, (_, path) in self.unknown() if orphans else []:
             for earlier in earlier_paths(os.path.basename(path)):
                 new_by_earlier_name[earlier].append(path)
-        known_paths = {one.record.path for one in self.files.values()} if orphans else set()
         for orphan in orphans:
-            path = orphan.record.path
-            if not self.attach_copy(orphan, new_by_earlier_name[os.path.basename(path)]):
-                self.give_up(orphan, has_rotated_name=bool(earlier_paths(path) & known_paths))
+            if not self.attach_copy(orphan, new_by_earlier_name[os.path.basename(orphan.record.path)]):
+                self.give_up(orphan)
         self.attach_moved()
         self.note_names()
         self.add_new_files()
@@ -152,13 +150,13 @@ class Discovery:
             self.files[lost.record.id] = lost
             self.touched.append(lost)
 
-    def give_up(self, orphan: FollowedFile, has_rotated_name: bool) -> None:
+    def give_up(self, orphan: FollowedFile) -> None:
         record = orphan.record
         if record.inode:
             record.doubt = "went away while the shipper did not watch it; it may have had further lines"
             watched_until = self.sources[record.source].followed_until or time.time()
-            is_rotated = record.moved_to or (has_rotated_name and not record.has_grown)
-            record.was_active = not is_rotated and watched_until - record.modified < ACTIVE_FOR
+            is_finished = record.moved_to or record.was_rotated or watched_until - record.modified >= ACTIVE_FOR
+            record.was_active = bool(orphan.error) or not is_finished
         orphan.end("went away" if record.inode else "was overwritten")
         self.touched.append(orphan)
 
@@ -168,7 +166,8 @@ class Discovery:
             if match and match.source.is_followed:
                 followed.unmatched_since = record.moved_to = None
                 if (record.source, record.path) != (match.source.id, match.path):
-                    record.source, record.path, record.has_grown = match.source.id, match.path, False
+                    record.was_rotated = family_of(record.path) in earlier_paths(match.path)
+                    record.source, record.path = match.source.id, match.path
                     self.touched.append(followed)
             elif followed.unmatched_since is None:
                 followed.unmatched_since, record.moved_to = self.now, followed.present_path()
@@ -227,22 +226,25 @@ class Discovery:
         for path in sorted({record.path for record in vanished + new}):
             unexplained = [one for one in vanished if one.path == path]
             for rotated in self.neighbours.rotated(path):
-                status = self.status_if_unknown(rotated)
-                if not status or source.excluded(rotated):
-                    continue
-                if status.st_mtime <= stopped:
-                    # gzip keeps the time of the file.
-                    with suppress(OSError):
-                        take_packed(rotated, unexplained, modified=int(status.st_mtime))
-                    continue
-                try:
-                    if rotated.endswith(COMPRESSED):
-                        self.judge_archive(source, rotated, unexplained)
-                    else:
-                        self.add(source, path, open_regular(rotated))
-                except OSError as error:
-                    self.note_loss(Record(source.id, rotated), f"was rotated, and can't be read: {error.strerror}")
+                self.add_rotated(Match(source, path), rotated, stopped, unexplained)
         self.note_names()
+
+    def add_rotated(self, current: Match, rotated: str, stopped: float, vanished: List[Record]) -> None:
+        source, status = current.source, self.status_if_unknown(rotated)
+        if not status or source.excluded(rotated):
+            return
+        if status.st_mtime > stopped:
+            try:
+                if rotated.endswith(COMPRESSED):
+                    self.judge_archive(source, rotated, vanished)
+                else:
+                    self.add(source, current.path, open_regular(rotated))
+            except OSError as error:
+                self.note_loss(Record(source.id, rotated), f"was rotated, and can't be read: {error.strerror}")
+        elif status.st_ctime > stopped - STAMP_PRECISION:
+            # A new archive has the time of the file that it holds. If it can't be read, the doubt stays.
+            with suppress(OSError):
+                take_packed(rotated, vanished, modified=int(status.st_mtime))
 
     def status_if_unknown(self, path: str) -> Optional[os.stat_result]:
         """Of a regular file that is neither matched nor followed."""

@@ -42,8 +42,8 @@ class Record:
     # Why lines are lost, and why that is unknown.
     loss: Optional[str] = None
     doubt: Optional[str] = None
-    # Under this name.
-    has_grown: bool = False
+    # It has got its path by a rotation.
+    was_rotated: bool = False
     # With a doubt: whether further lines are likely.
     was_active: bool = False
     # It was taken for a copy of another file, so none of its lines was sent.
@@ -181,7 +181,7 @@ class FollowedFile:
         if size_of(self.file) < size or digest_of(self.file, size) != digest:
             return True
         if size > record.size:
-            self.changed, self.beginning, record.has_grown = now, beginning, True
+            self.changed, self.beginning = now, beginning
         record.size, record.digest, self.stamp = size, digest, (size, status.st_ctime_ns)
         record.modified = int(status.st_mtime)
         self.buffer += data

@@ -158,7 +158,7 @@ def why_nothing(glob: str, matches: Matches) -> Optional[str]:
     """Why a glob as the user wrote it reads no file; `None` if it reads one, or if that is unknown."""
     fits = pattern_of(glob).fullmatch
     fixed = re.split(r"[*?[{\\]", os.path.normpath(glob))[0]
-    may_be_hidden = any(path.startswith(fixed) or fixed.startswith(path) for path in matches.unreadable)
+    may_be_hidden = any(path.startswith(fixed) or fixed.startswith(path + "/") for path in matches.unreadable)
     if may_be_hidden or any(map(fits, matches.files)):
         return None
     if ",/" in alternatives(glob)[0]:

@@ -106,12 +106,14 @@ class Following(HostCase):
         self.assertFalse(any(one.file for one in self.work.follower.files.values()))
 
     def test_files_that_go_away_in_a_pause_are_reported_with_the_chance_of_further_lines(self):
-        active = {"app.log": True, "app.log.2": True, "app.7.log": False, "old.log": False}
-        for name in active:
+        active = {"app.log": True, "app.log.2": True, "app-2.log": True, "web.1.log": False, "old.log": False}
+        for name in ("app.log", "app.log.2", "app-2.log", "web.log", "old.log"):
             self.write(name, numbered(name, 3))
         os.utime(self.logs / "old.log", (0, 0))
         self.start("*")
-        self.write("app.log.2", "of worker 2\n")
+        os.rename(self.logs / "web.log", self.logs / "web.1.log")
+        self.run_for(10)
+        self.write("web.1.log", "late\n")
         self.run_for(3)
         self.stop()
         for name in active:

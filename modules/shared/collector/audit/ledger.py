@@ -154,7 +154,8 @@ class ShipperLedger:
                 last.doubt = last.loss = None
             if last and last.can_join(entry) and max(last.arrived, entry.arrived) < due:
                 last.end, last.arrived = entry.end, max(last.arrived, entry.arrived)
-                last.path, last.loss, last.doubt, last.was_active = entry.path, entry.loss, entry.doubt, entry.was_active
+                last.path, last.loss = entry.path, entry.loss
+                last.doubt, last.was_active = entry.doubt, entry.was_active
                 last.documents += entry.documents
                 last.found += entry.found
             else:

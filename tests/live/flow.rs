@@ -238,7 +238,8 @@ fn no_line_is_lost_or_doubled_through_crashes_and_outages() {
     // Without its positions a shipper reads all files again, now under other names.
     traffic.stop("shipper@app1");
     for file in fs::read_dir(lab.prefix("app1").join("data/shipper")).expect("its data").flatten() {
-        fs::remove_file(file.path()).expect("its positions");
+        let remove = if file.path().is_dir() { fs::remove_dir_all } else { fs::remove_file };
+        remove(file.path()).expect("its positions");
     }
     traffic.start("shipper@app1");
     traffic.is_exact_after("lost positions");

@@ -19,6 +19,8 @@ COPY_AGE = 30
 LONGEST_COPYING = 300
 # Seconds without a change after which a file is unlikely to get further lines.
 ACTIVE_FOR = 24 * 3600
+# Seconds after a rotation in which a program opens its new log.
+REOPENS_WITHIN = 60
 
 
 class Match(NamedTuple):
@@ -155,8 +157,9 @@ class Discovery:
         if record.inode:
             record.doubt = "went away while the shipper did not watch it; it may have had further lines"
             watched_until = self.sources[record.source].followed_until or time.time()
-            is_finished = record.moved_to or record.was_rotated or watched_until - record.modified >= ACTIVE_FOR
-            record.was_active = bool(orphan.error) or not is_finished
+            has_left_source = record.moved_to and not orphan.error
+            is_rotated = record.rotated is not None and record.modified < record.rotated + REOPENS_WITHIN
+            record.was_active = not (has_left_source or is_rotated) and watched_until - record.modified < ACTIVE_FOR
         orphan.end("went away" if record.inode else "was overwritten")
         self.touched.append(orphan)
 
@@ -166,7 +169,8 @@ class Discovery:
             if match and match.source.is_followed:
                 followed.unmatched_since = record.moved_to = None
                 if (record.source, record.path) != (match.source.id, match.path):
-                    record.was_rotated = family_of(record.path) in earlier_paths(match.path)
+                    is_rotation = {record.path, family_of(record.path)} & earlier_paths(match.path)
+                    record.rotated = time.time() if is_rotation else None
                     record.source, record.path = match.source.id, match.path
                     self.touched.append(followed)
             elif followed.unmatched_since is None:
@@ -257,7 +261,7 @@ class Discovery:
     def judge_archive(self, source: Source, path: str, vanished: List[Record]) -> None:
         """It may hold one of the vanished files, which it then takes from the list."""
         if vanished and not path.endswith(".gz"):
-            del vanished[0]
+            vanished.pop(0).was_active = True
         elif not take_packed(path, vanished):
             self.note_loss(Record(source.id, path), "was compressed before the shipper had read it")
 

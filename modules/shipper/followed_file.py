@@ -42,8 +42,8 @@ class Record:
     # Why lines are lost, and why that is unknown.
     loss: Optional[str] = None
     doubt: Optional[str] = None
-    # It has got its path by a rotation.
-    was_rotated: bool = False
+    # When a rotation gave it its path.
+    rotated: Optional[float] = None
     # With a doubt: whether further lines are likely.
     was_active: bool = False
     # It was taken for a copy of another file, so none of its lines was sent.
@@ -133,7 +133,7 @@ class FollowedFile:
         digest = digest_of(file, status.st_size)
         self.close()
         self.file, self.inode, self.changed, self.unmatched_since = file, inode_of(status), now, None
-        self.stamp = (status.st_size, status.st_ctime_ns)
+        self.stamp, self.error = (status.st_size, status.st_ctime_ns), None
         record = self.record
         record.inode, record.size, record.digest = status.st_ino, status.st_size, digest
         record.modified, record.ended, record.loss, record.doubt = int(status.st_mtime), None, None, None

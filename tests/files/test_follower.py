@@ -1,5 +1,6 @@
 """Which lines the follower hands over, and what it reports."""
 
+import errno
 import gzip
 import os
 import random
@@ -122,6 +123,34 @@ class Following(HostCase):
         self.run_for(15)
         doubted = [one for report in self.reports for one in report["news"] if one["doubt"]]
         self.assertEqual({os.path.basename(one["path"]): one["was_active"] for one in doubted}, active)
+
+    def test_a_rotated_file_is_finished_unless_its_writer_goes_on(self):
+        for name in ("w-1.log", "w-2.log"):
+            self.write(name, numbered(name, 3))
+        self.start("*")
+        for name in ("w-1.log", "w-2.log"):
+            os.rename(self.logs / name, self.logs / f"{name}.1")
+        self.run_for(10)
+        self.write("w-2.log.1", "an hour later\n")
+        os.utime(self.logs / "w-2.log.1", (time.time() + 3600,) * 2)
+        self.run_for(15)
+        self.stop()
+        for path in list(self.logs.iterdir()):
+            path.unlink()
+        self.start("*")
+        self.run_for(15)
+        active = [one["path"] for report in self.reports for one in report["news"] if one["was_active"]]
+        self.assertEqual(active, [f"{self.logs}/w-2.log.1"])
+
+    def test_a_file_that_is_found_again_after_an_error_is_no_obstacle(self):
+        self.write("app.log", BANNER)
+        self.start()
+        self.run_for(3)
+        [followed] = self.work.follower.files.values()
+        with mock.patch("os.pread", side_effect=OSError(errno.ESTALE, "Stale file handle")):
+            self.work.follower.read(followed, 1, self.now)
+        self.run_for(80)
+        self.assertEqual(self.reports[-1]["obstacles"], [])
 
     def test_an_archive_of_a_pause_that_cannot_be_opened_is_reported(self):
         self.write("app.log", BANNER)
@@ -250,6 +279,7 @@ class Following(HostCase):
 
     def test_one_vanished_file_explains_only_one_archive(self):
         self.write("app.log", BANNER)
+        os.utime(self.logs / "app.log", (0, 0))
         self.start()
         self.run_for(3)
         self.stop()
@@ -259,6 +289,7 @@ class Following(HostCase):
         self.start()
         self.run_for(15)
         self.assertEqual(self.told("loss"), ["was compressed before the shipper had read it"])
+        self.assertEqual(self.told("was_active"), [True])
 
     def test_random_rotations_lose_and_double_nothing(self):
         for seed in range(int(os.environ.get("ES_CLUSTER_SEEDS", 10))):

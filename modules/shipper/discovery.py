@@ -159,7 +159,8 @@ class Discovery:
             watched_until = self.sources[record.source].followed_until or time.time()
             has_left_source = record.moved_to and not orphan.error
             is_rotated = record.rotated is not None and record.modified < record.rotated + REOPENS_WITHIN
-            record.was_active = not (has_left_source or is_rotated) and watched_until - record.modified < ACTIVE_FOR
+            is_quiet = watched_until - record.modified >= ACTIVE_FOR and not orphan.error
+            record.was_active = not (has_left_source or is_rotated or is_quiet)
         orphan.end("went away" if record.inode else "was overwritten")
         self.touched.append(orphan)
 

@@ -46,6 +46,7 @@ exporters:
       batch:
         {#- A usual line takes 600 bytes with its fields and its id. #}
         min_size: {{ ([batch * 600, 2500000] | min) // attempt.divisor }}
+        flush_timeout: 100ms
 {%- endfor %}
 service:
   extensions: {{ index_extensions }}

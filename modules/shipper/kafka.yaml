@@ -22,6 +22,7 @@ exporters:
       required_acks: -1
       compression: zstd
       compression_params:
+        # The fastest one: the processor belongs to an application.
         level: 1
       linger: 0s
       allow_auto_topic_creation: false
@@ -34,7 +35,8 @@ exporters:
         sizer: bytes
         min_size: 1
         max_size: 900000
-        flush_timeout: 100ms
+        # Nothing waits for this timer, but it wakes an idle Collector.
+        flush_timeout: 1s
   # The split takes lines out of what a receiver would send again. With a second exporter the first one gets a copy.
   nop: {}
 service:

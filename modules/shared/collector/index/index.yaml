@@ -11,6 +11,7 @@ processors:
     error_mode: ignore
     log_statements:
     # A sender can repeat a key. Statements would read the first value, and the exporter the last.
+    # `IsMap` formats an error for each other value, so a cheaper condition comes first.
     - conditions:
       - not IsString(log.body) and IsMap(log.body)
       statements:
@@ -119,7 +120,8 @@ exporters:
         min_size: 1
         # From 5 MB on the exporter sends without a deadline.
         max_size: 2500000
-        flush_timeout: 100ms
+        # Only a batch below `min_size` waits for this timer, but it wakes an idle Collector.
+        flush_timeout: 1s
 {%- endfor %}
 service:
   # The queue takes the lines out of a message, which the next attempt may need. Beside a second exporter the first gets a copy.

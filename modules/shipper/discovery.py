@@ -1,5 +1,6 @@
 """Tells for each file that the sources match whether it is a known one, a copy of one, or new."""
 
+import math
 import os
 import resource
 import stat
@@ -158,9 +159,10 @@ class Discovery:
             record.doubt = "went away while the shipper did not watch it; it may have had further lines"
             watched_until = self.sources[record.source].followed_until or time.time()
             has_left_source = record.moved_to and not orphan.error
-            is_rotated = record.rotated is not None and record.modified < record.rotated + REOPENS_WITHIN
+            reopened = (record.rotated_at or math.inf) + REOPENS_WITHIN
+            is_finished = record.modified < reopened <= watched_until
             is_quiet = watched_until - record.modified >= ACTIVE_FOR and not orphan.error
-            record.was_active = not (has_left_source or is_rotated or is_quiet)
+            record.was_active = not (has_left_source or is_finished or is_quiet)
         orphan.end("went away" if record.inode else "was overwritten")
         self.touched.append(orphan)
 
@@ -171,7 +173,7 @@ class Discovery:
                 followed.unmatched_since = record.moved_to = None
                 if (record.source, record.path) != (match.source.id, match.path):
                     is_rotation = {record.path, family_of(record.path)} & earlier_paths(match.path)
-                    record.rotated = time.time() if is_rotation else None
+                    record.rotated_at = time.time() if is_rotation else None
                     record.source, record.path = match.source.id, match.path
                     self.touched.append(followed)
             elif followed.unmatched_since is None:
@@ -231,29 +233,30 @@ class Discovery:
         for path in sorted({record.path for record in vanished + new}):
             unexplained = [one for one in vanished if one.path == path]
             for rotated in self.neighbours.rotated(path):
-                self.add_rotated(Match(source, path), rotated, stopped, unexplained)
+                try:
+                    self.add_rotated(Match(source, path), rotated, stopped, unexplained)
+                except OSError as error:
+                    self.note_loss(Record(source.id, rotated), f"was rotated, and can't be read: {error.strerror}")
         self.note_names()
 
     def add_rotated(self, current: Match, rotated: str, stopped: float, vanished: List[Record]) -> None:
-        source, status = current.source, self.status_if_unknown(rotated)
-        if not status or source.excluded(rotated):
+        source = current.source
+        status = None if source.excluded(rotated) else self.status_if_unknown(rotated)
+        if not status:
             return
         if status.st_mtime > stopped:
-            try:
-                if rotated.endswith(COMPRESSED):
-                    self.judge_archive(source, rotated, vanished)
-                else:
-                    self.add(source, current.path, open_regular(rotated))
-            except OSError as error:
-                self.note_loss(Record(source.id, rotated), f"was rotated, and can't be read: {error.strerror}")
+            if rotated.endswith(COMPRESSED):
+                self.judge_archive(source, rotated, vanished)
+            else:
+                self.add(source, current.path, open_regular(rotated))
         elif status.st_ctime > stopped - STAMP_PRECISION:
             # A new archive has the time of the file that it holds. If it can't be read, the doubt stays.
             with suppress(OSError):
-                take_packed(rotated, vanished, modified=int(status.st_mtime))
+                settle_doubt(rotated, vanished, modified=int(status.st_mtime))
 
     def status_if_unknown(self, path: str) -> Optional[os.stat_result]:
         """Of a regular file that is neither matched nor followed."""
-        with suppress(OSError):
+        with suppress(FileNotFoundError):
             status = os.stat(path)
             is_known = inode_of(status) in self.matches or inode_of(status) in self.open
             return status if stat.S_ISREG(status.st_mode) and not is_known else None
@@ -263,11 +266,11 @@ class Discovery:
         """It may hold one of the vanished files, which it then takes from the list."""
         if vanished and not path.endswith(".gz"):
             vanished.pop(0).was_active = True
-        elif not take_packed(path, vanished):
+        elif not settle_doubt(path, vanished):
             self.note_loss(Record(source.id, path), "was compressed before the shipper had read it")
 
 
-def take_packed(archive: str, vanished: List[Record], modified: Optional[int] = None) -> bool:
+def settle_doubt(archive: str, vanished: List[Record], modified: Optional[int] = None) -> bool:
     """Ends the doubt about a file that the archive holds unchanged, and takes it from the list. Only gzip tells the
     size of its content, in its last 4 bytes."""
     if not archive.endswith(".gz"):

@@ -43,7 +43,7 @@ class Record:
     loss: Optional[str] = None
     doubt: Optional[str] = None
     # When a rotation gave it its path.
-    rotated: Optional[float] = None
+    rotated_at: Optional[float] = None
     # With a doubt: whether further lines are likely.
     was_active: bool = False
     # It was taken for a copy of another file, so none of its lines was sent.

@@ -47,7 +47,7 @@ class Follower:
         self.no_search_before = 0.0
         # A crash would give such a file another salt, and double its lines.
         self.has_unsaved_salt = False
-        # Otherwise a file of today may be forgotten, and its salt looks free.
+        # False while files are forgotten for lack of room: a salt that is not in `salts` may then be in use.
         self.knows_all_salts = sum(bool(one.record.ended) for one in self.files.values()) < MOST_REMEMBERED
 
     def assign_sources(self) -> None:

@@ -154,12 +154,17 @@ def is_folder(entry: "os.DirEntry[str]") -> bool:
     return os.path.isdir(entry.path) if entry.is_symlink() else entry.is_dir()
 
 
+def leads_through(glob: str, path: str) -> bool:
+    """Whether the glob matches the path, or may match something below it."""
+    ways = [os.path.normpath(one).split("/") for one in alternatives(glob)]
+    beginnings = ("/".join(steps[: last + 1]) for steps in ways for last in range(len(steps)))
+    return bool(pattern_of("/", *beginnings).fullmatch(path))
+
+
 def why_nothing(glob: str, matches: Matches) -> Optional[str]:
     """Why a glob as the user wrote it reads no file; `None` if it reads one, or if that is unknown."""
     fits = pattern_of(glob).fullmatch
-    fixed = re.split(r"[*?[{\\]", os.path.normpath(glob))[0]
-    may_be_hidden = any(path.startswith(fixed) or fixed.startswith(path + "/") for path in matches.unreadable)
-    if may_be_hidden or any(map(fits, matches.files)):
+    if any(leads_through(glob, path) for path in matches.unreadable) or any(map(fits, matches.files)):
         return None
     if ",/" in alternatives(glob)[0]:
         return f"has a comma; separate paths with a blank: {glob}"

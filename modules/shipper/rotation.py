@@ -54,5 +54,5 @@ class Neighbours:
             for entry in Search([]).entries(place):
                 with suppress(OSError):
                     self.by_inode[entry.stat().st_ino].append(entry.path)
-                    for earlier in earlier_paths(entry.path):
-                        self.by_earlier_path[earlier].append(entry.path)
+                for earlier in earlier_paths(entry.path):
+                    self.by_earlier_path[earlier].append(entry.path)

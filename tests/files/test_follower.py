@@ -107,7 +107,7 @@ class Following(HostCase):
         self.assertFalse(any(one.file for one in self.work.follower.files.values()))
 
     def test_files_that_go_away_in_a_pause_are_reported_with_the_chance_of_further_lines(self):
-        active = {"app.log": True, "app.log.2": True, "app-2.log": True, "web.1.log": False, "old.log": False}
+        active = {"app.log": True, "app.log.2": True, "app-2.log": True, "web.1.log": True, "old.log": False}
         for name in ("app.log", "app.log.2", "app-2.log", "web.log", "old.log"):
             self.write(name, numbered(name, 3))
         os.utime(self.logs / "old.log", (0, 0))
@@ -134,7 +134,8 @@ class Following(HostCase):
         self.write("w-2.log.1", "an hour later\n")
         os.utime(self.logs / "w-2.log.1", (time.time() + 3600,) * 2)
         self.run_for(15)
-        self.stop()
+        with mock.patch("time.time", return_value=time.time() + 3600):
+            self.stop()
         for path in list(self.logs.iterdir()):
             path.unlink()
         self.start("*")
@@ -151,6 +152,25 @@ class Following(HostCase):
             self.work.follower.read(followed, 1, self.now)
         self.run_for(80)
         self.assertEqual(self.reports[-1]["obstacles"], [])
+
+    def test_a_file_that_an_error_has_hidden_may_have_grown_however_old_it_looked(self):
+        self.write("app.log", BANNER)
+        os.utime(self.logs / "app.log", (0, 0))
+        self.start()
+        self.run_for(3)
+        os.remove(self.logs / "app.log")
+        with mock.patch("os.fstat", side_effect=OSError(errno.EIO, "Input/output error")):
+            self.run_for(400)
+        self.assertEqual((self.told("was_active"), self.reports[-1]["obstacles"]), ([True], []))
+
+    def test_a_rotated_file_that_cannot_be_examined_is_reported(self):
+        self.start()
+        self.stop()
+        self.write("app.log", "next\n")
+        os.symlink("app.1.log", self.logs / "app.1.log")
+        self.start()
+        self.run_for(15)
+        self.assertEqual(self.told("loss"), [f"was rotated, and can't be read: {os.strerror(errno.ELOOP)}"])
 
     def test_an_archive_of_a_pause_that_cannot_be_opened_is_reported(self):
         self.write("app.log", BANNER)

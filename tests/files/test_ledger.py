@@ -47,12 +47,20 @@ class Auditing(unittest.TestCase):
         self.assertIn("has sent no report", said(ledger_of(), 0))
 
     def test_a_vanished_file_leaves_its_source_unknown_if_it_was_active(self):
-        for was_active, kind in ((True, "unknown"), (False, "note")):
+        for was_active, kind in ((True, "unknown"), (None, "unknown"), (False, "note")):
             ledger = ledger_of()
             gone = dict(json.loads(report(1))["news"][0], documents=0, doubt="went away", was_active=was_active)
             ledger.add("app1", Report.parse(report(1, news=[gone]), 1000))
             told = account(ledger, ["a@app1"], 1001)
-            self.assertEqual((told["findings"][0]["kind"], told["sources"][0]["unknown_hosts"]), (kind, was_active))
+            self.assertEqual(told["findings"][0]["kind"], kind)
+            self.assertEqual(told["sources"][0]["unknown_hosts"], kind == "unknown")
+
+    def test_the_ledger_of_a_later_release_keeps_its_findings(self):
+        saved = asdict(ledger_of(2))
+        shipper = saved["shippers"]["a@app1"]
+        for part in (shipper["latest"], *shipper["entries"], *shipper["gaps"]):
+            part["later"] = 1
+        self.assertRegex(said(Ledger.of_saved(saved), 1001), "lacks 1 report.*lacks 10 lines")
 
     def test_neither_another_role_nor_a_clock_that_steps_back_ends_a_finding(self):
         ledger = ledger_of(1)

@@ -35,3 +35,6 @@ class Surveying(HostCase):
         matches = Matches({}, {"/log/deep/closed": "Permission denied"}, {}, {})
         self.assertIsNone(why_nothing("/log/deep/**/*.log", matches))
         self.assertIn("matches no file", why_nothing("/log/typo/*.log", matches))
+        self.assertIsNone(why_nothing("/log/{a,deep}/c*/a.log", matches))
+        for glob in ("/log/deep/close", "/log/deep/*.log"):
+            self.assertIn("matches no file", why_nothing(glob, matches))

@@ -164,6 +164,7 @@ fn gaps(ask: Ask<'_>) -> usize {
         let number = document["heartbeat"]["number"].to_string().trim_matches('"').parse().expect("a number");
         by_series.entry(document["heartbeat"]["series"].to_string()).or_default().push(number);
     }
+    assert!(!by_series.is_empty(), "the index has no heartbeat");
     by_series.values().map(|numbers| numbers.iter().max().expect("one") - numbers.len()).sum()
 }
 

@@ -85,7 +85,8 @@ def parse_entry(told: Dict[str, Any], arrived: int) -> Entry:
     file_id, source, path = (words(told[key]) for key in ("id", "source", "path"))
     start, end, documents = (amount(told[key]) for key in ("start", "end", "documents"))
     loss, doubt = (words(told[key]) if told[key] else None for key in ("loss", "doubt"))
-    return Entry(file_id, source, path, start, end, documents, loss, doubt, arrived, bool(told.get("was_active")))
+    was_active = bool(doubt) and told.get("was_active") is not False
+    return Entry(file_id, source, path, start, end, documents, loss, doubt, arrived, was_active)
 
 
 def amount(value: object) -> int:
@@ -99,6 +100,11 @@ def words(value: str) -> str:
     return value[-400:] if value.isprintable() else "".join(c if c.isprintable() else "?" for c in value[-400:])
 
 
+def restored(kind: Any, saved: Dict[str, Any]) -> Any:
+    """After a rollback the ledger may have fields of a later release."""
+    return kind(**{name: saved[name] for name in kind.__annotations__ if name in saved})
+
+
 @dataclass
 class ShipperLedger:
     latest: Report
@@ -109,8 +115,9 @@ class ShipperLedger:
 
     @classmethod
     def of_saved(cls, saved: Dict[str, Any]) -> "ShipperLedger":
-        entries, gaps = [Entry(**one) for one in saved["entries"]], [Gap(**one) for one in saved["gaps"]]
-        return cls(Report(**saved["latest"]), saved["first"], entries, gaps)
+        entries = [restored(Entry, one) for one in saved["entries"]]
+        gaps = [restored(Gap, one) for one in saved["gaps"]]
+        return cls(restored(Report, saved["latest"]), saved["first"], entries, gaps)
 
     def is_outdated_by(self, report: Report) -> bool:
         """Whether the shipper has lost its positions, or has got older ones back. A replay brings old reports late."""

@@ -1,6 +1,5 @@
 """Tells for each file that the sources match whether it is a known one, a copy of one, or new."""
 
-import math
 import os
 import resource
 import stat
@@ -10,8 +9,8 @@ from contextlib import suppress
 from typing import IO, Dict, Iterator, List, NamedTuple, Optional, Tuple
 
 from followed_file import SAMPLE, FollowedFile, Record, digest_of, open_regular, size_of, unread_loss
-from log_files import COMPRESSED, Inode, inode_of
-from rotation import Neighbours, earlier_paths, family_of
+from log_files import COMPRESSED, Inode, inode_of, stamp_of
+from rotation import Neighbours, earlier_paths, family_of, folders_around, is_closed
 from source import STAMP_PRECISION, Source
 
 # Most seconds from the end of a copy until the truncation of its original is noticed.
@@ -149,20 +148,20 @@ class Discovery:
 
     def note_loss(self, like: Record, loss: Optional[str]) -> None:
         if loss:
-            lost = FollowedFile(Record(like.source, like.path, ended=time.time(), loss=loss))
-            self.files[lost.record.id] = lost
-            self.touched.append(lost)
+            self.add_finding(Record(like.source, like.path, loss=loss))
+
+    def add_finding(self, record: Record) -> None:
+        """A record without a file, for the next report."""
+        record.ended = time.time()
+        self.files[record.id] = FollowedFile(record)
+        self.touched.append(self.files[record.id])
 
     def give_up(self, orphan: FollowedFile) -> None:
         record = orphan.record
         if record.inode:
             record.doubt = "went away while the shipper did not watch it; it may have had further lines"
             watched_until = self.sources[record.source].followed_until or time.time()
-            has_left_source = record.moved_to and not orphan.error
-            reopened = (record.rotated_at or math.inf) + REOPENS_WITHIN
-            is_finished = record.modified < reopened <= watched_until
-            is_quiet = watched_until - record.modified >= ACTIVE_FOR and not orphan.error
-            record.was_active = not (has_left_source or is_finished or is_quiet)
+            record.was_active = bool(orphan.error) or not looks_finished(record, watched_until)
         orphan.end("went away" if record.inode else "was overwritten")
         self.touched.append(orphan)
 
@@ -173,7 +172,7 @@ class Discovery:
                 followed.unmatched_since = record.moved_to = None
                 if (record.source, record.path) != (match.source.id, match.path):
                     is_rotation = {record.path, family_of(record.path)} & earlier_paths(match.path)
-                    record.rotated_at = time.time() if is_rotation else None
+                    record.rotated_at = (record.rotated_at or time.time()) if is_rotation else None
                     record.source, record.path = match.source.id, match.path
                     self.touched.append(followed)
             elif followed.unmatched_since is None:
@@ -230,7 +229,12 @@ class Discovery:
         touched = (one.record for one in self.touched if one.record.source == source.id)
         vanished = [record for record in touched if record.doubt]
         new = [one.record for one in self.new if one.record.source == source.id]
-        for path in sorted({record.path for record in vanished + new}):
+        paths = sorted({record.path for record in vanished + new})
+        for folder in filter(is_closed, sorted({folder for path in paths for folder in folders_around(path)})):
+            if (stamp_of(folder) or 0) / 1e9 > stopped - STAMP_PRECISION and not source.excluded(folder + "/*"):
+                doubt = "can't be listed, and may have got rotated files during a pause of the shipper"
+                self.add_finding(Record(source.id, folder, doubt=doubt, was_active=True))
+        for path in paths:
             unexplained = [one for one in vanished if one.path == path]
             for rotated in self.neighbours.rotated(path):
                 try:
@@ -268,6 +272,12 @@ class Discovery:
             vanished.pop(0).was_active = True
         elif not settle_doubt(path, vanished):
             self.note_loss(Record(source.id, path), "was compressed before the shipper had read it")
+
+
+def looks_finished(record: Record, watched_until: float) -> bool:
+    """Its writer was seen to leave it after a rotation, or it has long been quiet."""
+    is_left = record.rotated_at is not None and record.modified < record.rotated_at + REOPENS_WITHIN <= watched_until
+    return is_left or watched_until - record.modified >= ACTIVE_FOR
 
 
 def settle_doubt(archive: str, vanished: List[Record], modified: Optional[int] = None) -> bool:

@@ -47,7 +47,7 @@ def source_of(settings: Dict[str, Any], handover_folder: str) -> Source:
     try:
         return Source(settings, handover_folder)
     except re.error as error:
-        sys.exit(f'logs "{settings["name"]}" has a mistake in `begins` or in a path: {error.msg}')
+        sys.exit(f'logs "{settings["name"]}" has a mistake in `begins`: {error.msg}')
 
 
 class Work:

@@ -19,6 +19,8 @@ Inode = Tuple[int, int]
 
 COMPRESSED = (".gz", ".bz2", ".xz", ".zst", ".lz4", ".zip", ".Z")
 TOKEN = re.compile(r"\\.|\[[!^]?(?:\\.|[^\]\\])+\]|/\*\*(?=/|$)|\*+|.", re.DOTALL)
+# These errors mean that a path leads to nothing.
+ABSENT = (errno.ENOENT, errno.ENOTDIR, errno.ELOOP)
 # Most paths in each list of the output.
 MOST_NAMED = 100
 
@@ -39,8 +41,10 @@ def translated(token: str) -> str:
         return "[^/]*" if token[0] == "*" else "[^/]"
     if token[0] == "[" and len(token) > 1:
         is_negated = token[1] in "!^"
-        members = re.findall(r"\\.|.", token[2 if is_negated else 1 : -1])
-        return "[" + "^" * is_negated + "".join(one if one == "-" else re.escape(one[-1]) for one in members) + "]"
+        members = re.findall(r"\\?(.)(?:-\\?(.))?", token[2 if is_negated else 1 : -1], re.DOTALL)
+        # A reversed range, as in `[_-.]`, has only its first character.
+        ranges = (f"{re.escape(first)}-{re.escape(max(first, last))}" for first, last in members)
+        return "[" + "^" * is_negated + "".join(ranges) + "]"
     return re.escape(token[-1])
 
 
@@ -122,12 +126,12 @@ class Search:
             if place not in visited:
                 visited.add(place)
                 yield from self.walk(folder, steps[1:], visited)
-                for entry in filter(is_folder, self.entries(folder)):
+                for entry in filter(may_be_folder, self.entries(folder)):
                     yield from self.walk(entry.path, steps, visited)
         elif re.search(r"[*?[\\]", steps[0]):
             fits = pattern_of(steps[0]).fullmatch
             for entry in self.entries(folder):
-                if fits(entry.name) and (len(steps) == 1 or is_folder(entry)):
+                if fits(entry.name) and (len(steps) == 1 or may_be_folder(entry)):
                     yield from self.walk(entry.path, steps[1:], visited)
         else:
             if len(steps) == 1:
@@ -146,12 +150,16 @@ class Search:
 
     def note(self, path: str, error: OSError) -> None:
         is_excluded = self.excluded.fullmatch(path) or self.excluded.fullmatch(path + "/*")
-        if error.errno not in (errno.ENOENT, errno.ENOTDIR, errno.ELOOP) and not is_excluded:
+        if error.errno not in ABSENT and not is_excluded:
             self.matches.unreadable[path] = error.strerror
 
 
-def is_folder(entry: "os.DirEntry[str]") -> bool:
-    return os.path.isdir(entry.path) if entry.is_symlink() else entry.is_dir()
+def may_be_folder(entry: "os.DirEntry[str]") -> bool:
+    """If that is unknown, the walk goes on and notes the cause."""
+    try:
+        return entry.is_dir()
+    except OSError as error:
+        return error.errno not in ABSENT
 
 
 def leads_through(glob: str, path: str) -> bool:

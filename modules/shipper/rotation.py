@@ -27,6 +27,16 @@ def family_of(path: str) -> str:
     return min(earlier_paths(path) | {path}, key=lambda one: (len(one), one))
 
 
+def folders_around(path: str) -> Set[str]:
+    """Where its rotated files may be."""
+    folder = os.path.dirname(path)
+    return {folder, *(os.path.join(folder, name) for name in SUBFOLDERS)}
+
+
+def is_closed(folder: str) -> bool:
+    return os.path.isdir(folder) and not os.access(folder, os.R_OK | os.X_OK)
+
+
 class Neighbours:
     """The files near others, whether a source matches them or not. Each folder is listed once."""
 
@@ -48,9 +58,10 @@ class Neighbours:
         return self.by_inode[inode]
 
     def list_around(self, path: str) -> None:
-        folder = os.path.dirname(path)
-        for place in sorted({folder, *(os.path.join(folder, name) for name in SUBFOLDERS)} - self.listed):
+        for place in sorted(folders_around(path) - self.listed):
             self.listed.add(place)
+            if is_closed(place):
+                continue
             for entry in Search([]).entries(place):
                 with suppress(OSError):
                     self.by_inode[entry.stat().st_ino].append(entry.path)

@@ -135,6 +135,8 @@ class Following(HostCase):
         os.utime(self.logs / "w-2.log.1", (time.time() + 3600,) * 2)
         self.run_for(15)
         with mock.patch("time.time", return_value=time.time() + 3600):
+            os.rename(self.logs / "w-1.log.1", self.logs / "w-1.log.2")
+            self.run_for(70)
             self.stop()
         for path in list(self.logs.iterdir()):
             path.unlink()
@@ -162,6 +164,28 @@ class Following(HostCase):
         with mock.patch("os.fstat", side_effect=OSError(errno.EIO, "Input/output error")):
             self.run_for(400)
         self.assertEqual((self.told("was_active"), self.reports[-1]["obstacles"]), ([True], []))
+
+    def test_a_file_that_has_just_left_its_source_may_still_grow(self):
+        self.write("app.log", BANNER)
+        self.start()
+        os.rename(self.logs / "app.log", self.logs / "app.log.old")
+        self.run_for(8)
+        self.stop()
+        os.remove(self.logs / "app.log.old")
+        self.start()
+        self.run_for(15)
+        self.assertEqual(self.told("was_active"), [True])
+
+    def test_a_closed_folder_for_rotated_files_is_named_if_it_has_changed_in_a_pause(self):
+        self.start()
+        self.stop()
+        for name in ("old/app.log.1", "app.log"):
+            self.write(name, numbered(name, 3))
+        with mock.patch("os.access", side_effect=lambda path, _: not path.endswith("/old")):
+            self.start()
+        self.run_for(15)
+        self.assertEqual(self.told("was_active"), [True])
+        self.assertIn(f"{self.logs}/old", self.told("path"))
 
     def test_a_rotated_file_that_cannot_be_examined_is_reported(self):
         self.start()

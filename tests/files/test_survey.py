@@ -1,5 +1,6 @@
 """What globs match."""
 
+import errno
 import os
 
 from host import HostCase
@@ -16,6 +17,7 @@ class Surveying(HostCase):
             ("**/?.log", "none", "a.log d/e/f.log"),
             ("**", "d/**", ".b.log a.log c.txt"),
             ("[!a].{log,txt}", "none", "c.txt"),
+            ("[a-c_-.].*[g-]", "none", "a.log"),
             (r"d/\[g\].log", "none", "d/[g].log"),
         ]:
             found = Search([f"{self.logs}/{excluded}"]).find([f"{self.logs}/{glob}"]).files
@@ -38,3 +40,11 @@ class Surveying(HostCase):
         self.assertIsNone(why_nothing("/log/{a,deep}/c*/a.log", matches))
         for glob in ("/log/deep/close", "/log/deep/*.log"):
             self.assertIn("matches no file", why_nothing(glob, matches))
+
+    def test_a_link_that_cannot_be_examined_may_hide_a_folder(self):
+        # Root can enter every folder, so the error is another one.
+        os.symlink("x" * 300, self.logs / "app")
+        os.symlink("absent", self.logs / "dangling")
+        for glob in ("*/*.log", "**/*.log"):
+            unreadable = Search([]).find([f"{self.logs}/{glob}"]).unreadable
+            self.assertEqual(unreadable, {f"{self.logs}/app": os.strerror(errno.ENAMETOOLONG)})

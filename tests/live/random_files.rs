@@ -128,7 +128,8 @@ fn each_file_is_whole_in_the_index_or_is_named() {
             all.filter(|one| one["path"].as_str().is_some_and(|path| path.starts_with(&folder))).collect();
         let is_complete = logs.is_complete(log);
         if logs.unwatched.contains(&log) {
-            assert!(is_complete || !named.is_empty(), "log {log} lacks lines, and is not named");
+            let has_fault = named.iter().any(|one| one["kind"] != "note");
+            assert!(is_complete || has_fault, "log {log} lacks lines, and is no fault: {named:?}");
             // A vanished file leaves the same traces with and without further lines.
             assert!(!is_complete || named.iter().all(|one| one["kind"] == "unknown"), "it is complete: {named:?}");
         } else {

@@ -42,7 +42,7 @@ class Record:
     # Why lines are lost, and why that is unknown.
     loss: Optional[str] = None
     doubt: Optional[str] = None
-    # When it was first rotated.
+    # When the shipper first saw it rotated.
     rotated_at: Optional[float] = None
     # With a doubt: whether further lines are likely.
     was_active: bool = False

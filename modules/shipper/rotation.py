@@ -6,7 +6,7 @@ from collections import defaultdict
 from contextlib import suppress
 from typing import Dict, List, Set
 
-from log_files import COMPRESSED, Search
+from log_files import ABSENT, COMPRESSED, Search
 
 # `a.log.1`, `a.log-20260131`, `a.log.old`, `a.1.log`, `a__2026-01-31_20-15.log`.
 SUFFIX = re.compile(r"[-._]+(?:\d[-._:T\d]*|old|bak)((?:\.[A-Za-z]\w*)?)")
@@ -27,14 +27,23 @@ def family_of(path: str) -> str:
     return min(earlier_paths(path) | {path}, key=lambda one: (len(one), one))
 
 
+def with_target(path: str) -> List[str]:
+    return sorted({path, os.path.realpath(path)}) if os.path.islink(path) else [path]
+
+
 def folders_around(path: str) -> Set[str]:
-    """Where its rotated files may be."""
-    folder = os.path.dirname(path)
-    return {folder, *(os.path.join(folder, name) for name in SUBFOLDERS)}
+    """Where its rotated files may be, and those of a link's target."""
+    folders = {os.path.dirname(name) for name in with_target(path)}
+    return folders | {os.path.join(folder, name) for folder in folders for name in SUBFOLDERS}
 
 
 def is_closed(folder: str) -> bool:
-    return os.path.isdir(folder) and not os.access(folder, os.R_OK | os.X_OK)
+    """The `.` needs the right to enter it."""
+    try:
+        os.scandir(folder + "/.").close()
+        return False
+    except OSError as error:
+        return error.errno not in ABSENT
 
 
 class Neighbours:
@@ -47,14 +56,11 @@ class Neighbours:
 
     def rotated(self, path: str) -> List[str]:
         """Also those of a link's target."""
-        names = sorted({path, os.path.realpath(path)}) if os.path.islink(path) else [path]
-        for name in names:
-            self.list_around(name)
-        return [one for name in names for one in self.by_earlier_path[name]]
+        self.list_around(path)
+        return [one for name in with_target(path) for one in self.by_earlier_path[name]]
 
     def renamed(self, path: str, inode: int) -> List[str]:
         self.list_around(path)
-        self.list_around(os.path.realpath(path))
         return self.by_inode[inode]
 
     def list_around(self, path: str) -> None:

@@ -177,15 +177,24 @@ class Following(HostCase):
         self.assertEqual(self.told("was_active"), [True])
 
     def test_a_closed_folder_for_rotated_files_is_named_if_it_has_changed_in_a_pause(self):
-        self.start()
-        self.stop()
-        for name in ("old/app.log.1", "app.log"):
-            self.write(name, numbered(name, 3))
-        with mock.patch("os.access", side_effect=lambda path, _: not path.endswith("/old")):
+        def scandir(path, real=os.scandir):
+            if path.endswith("pod/old/."):
+                raise PermissionError(errno.EACCES, "Permission denied")
+            return real(path)
+
+        for stops_in, excluded, is_named in ((-60, "none", True), (60, "none", False), (-60, "pod/old/*", False)):
+            self.setUp()
             self.start()
-        self.run_for(15)
-        self.assertEqual(self.told("was_active"), [True])
-        self.assertIn(f"{self.logs}/old", self.told("path"))
+            with mock.patch("time.time", return_value=time.time() + stops_in):
+                self.stop()
+            for name in ("pod/old/0.log.1", "pod/0.log"):
+                self.write(name, f"{name}\n")
+            os.symlink("pod/0.log", self.logs / "app.log")
+            with mock.patch("os.scandir", scandir):
+                self.start(exclude=[f"{self.logs}/{excluded}"])
+            self.run_for(15)
+            active = [one["path"] for report in self.reports for one in report["news"] if one["was_active"]]
+            self.assertEqual((active, self.lines), ([f"{self.logs}/pod/old"] * is_named, ["pod/0.log"]))
 
     def test_a_rotated_file_that_cannot_be_examined_is_reported(self):
         self.start()

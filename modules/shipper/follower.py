@@ -11,6 +11,7 @@ from typing import Any, Dict, Iterable, List, Set
 from collector_positions import CollectorPosition
 from discovery import Discovery
 from followed_file import FollowedFile, Record
+from inotify import Inotify
 from rotation import family_of
 from source import Source
 from takeover import take_over
@@ -20,6 +21,8 @@ MIB = 1 << 20
 HELD_BY_SOURCE, HELD_BY_ALL, LARGEST_BUFFER = MIB, 32 * MIB, 8 * MIB
 # Quiet files take turns; one step looks at this many.
 CHECKED_AT_ONCE = 300
+# Seconds between two turns of a quiet file while inotify works.
+CHECKED_EVERY = 5
 # The pause after a search is this many times as long as the search.
 SEARCH_PAUSE_FACTOR = 20
 
@@ -44,7 +47,8 @@ class Follower:
         # The files that each step looks at. One that got memory goes to the end.
         self.lively: Dict[FollowedFile, None] = {}
         self.unchecked: List[FollowedFile] = []
-        self.no_search_before = 0.0
+        self.inotify = Inotify()
+        self.no_check_before = self.no_search_before = 0.0
         # A crash would give such a file another salt, and double its lines.
         self.has_unsaved_salt = False
         # False while files are forgotten for lack of room: a salt that is not in `salts` may then be in use.
@@ -81,14 +85,20 @@ class Follower:
 
     def step(self, now: float) -> None:
         self.note_deliveries(now)
-        self.unchecked = self.unchecked or [one for one in self.files.values() if one.file]
-        self.wake([one for one in self.unchecked[-CHECKED_AT_ONCE:] if one.has_changed()])
-        del self.unchecked[-CHECKED_AT_ONCE:]
+        self.wake(self.inotify.take_changed())
+        self.check_quiet_files(now)
         self.read_all(now)
         if self.search(now):
             self.read_all(now)
         for followed in list(self.lively):
             self.attend(followed, now)
+
+    def check_quiet_files(self, now: float) -> None:
+        if not self.unchecked and (now >= self.no_check_before or not self.inotify.works):
+            self.unchecked = [one for one in self.files.values() if one.file]
+            self.no_check_before = now + CHECKED_EVERY
+        self.wake([one for one in self.unchecked[-CHECKED_AT_ONCE:] if one.has_changed()])
+        del self.unchecked[-CHECKED_AT_ONCE:]
 
     def has_backlog(self) -> bool:
         return any(one.waiting > MIB for one in self.lively)
@@ -186,6 +196,12 @@ class Follower:
         has_grown = followed.beginning and now - followed.changed < LIVELY_FOR
         is_watched = has_grown or followed.error or followed.unmatched_since is not None
         if not followed.waiting and not (followed.file and is_watched):
+            self.let_rest(followed)
+
+    def let_rest(self, followed: FollowedFile) -> None:
+        self.inotify.watch(followed)
+        # A write just before the watch gives no event.
+        if not followed.has_changed():
             followed.beginning = b""
             del self.lively[followed]
 

@@ -97,6 +97,7 @@ class Follower:
         if not self.unchecked and (now >= self.no_check_before or not self.inotify.works):
             self.unchecked = [one for one in self.files.values() if one.file]
             self.no_check_before = now + CHECKED_EVERY
+            self.inotify.drop_closed()
         self.wake([one for one in self.unchecked[-CHECKED_AT_ONCE:] if one.has_changed()])
         del self.unchecked[-CHECKED_AT_ONCE:]
 

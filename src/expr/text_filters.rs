@@ -16,6 +16,23 @@ pub(super) fn add_to(engine: &mut Environment<'_>) {
     engine.add_test("matching", matching);
     engine.add_filter("listeners", |text: &str| listeners(text).map(|listeners| Value::from(Serde(&listeners))));
     engine.add_filter("ottl_string", ottl_string);
+    engine.add_filter("regex_mistake", regex_mistake);
+}
+
+/// Why a text is no regular expression; `None` if it is one. The patterns are for other programs, so they may be large, and may
+/// have classes of Unicode, which our engine lacks. The names of those are not checked.
+fn regex_mistake(pattern: &str) -> Option<String> {
+    let (mut known, mut rest) = (String::new(), pattern.chars());
+    while let Some(character) = rest.next() {
+        known.push(character);
+        if character == '\\' {
+            known.extend(rest.next().map(|escaped| match escaped {
+                'p' | 'P' if rest.next().is_some_and(|next| next != '{' || rest.any(|next| next == '}')) => 'w',
+                other => other,
+            }));
+        }
+    }
+    Regex::new(&known).err().map(|error| error.to_string())
 }
 
 /// Whether a regular expression describes the whole text.
@@ -80,6 +97,16 @@ mod tests {
             assert!(value("'a' is matching(text)", wrong).unwrap_err().contains("is no regular expression"), "{wrong}");
         }
         value("none is matching('.*')", "").expect_err("a missing value matches nothing");
+    }
+
+    #[test]
+    fn a_wrong_pattern_has_a_cause() {
+        for valid in [r"password=\S+", r"(?P<ms>\d{1,1000})", r"[\p{Greek}\pL]+\\p"] {
+            assert_eq!(value("text | regex_mistake", valid), Ok(Value::Null), "{valid}");
+        }
+        for wrong in ["[a", "a)|(b", "a(?=b)", r"\p{L", "a\\"] {
+            assert!(value("text | regex_mistake", wrong).unwrap().is_string(), "{wrong}");
+        }
     }
 
     #[test]

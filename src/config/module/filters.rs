@@ -32,6 +32,7 @@ pub(super) const FILTERS: &[&str] = &[
     "millis",
     "min",
     "ottl_string",
+    "regex_mistake",
     "reject",
     "rejectattr",
     "replace",

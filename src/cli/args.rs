@@ -91,6 +91,10 @@ pub enum EsplanCommand {
     },
     /// Print the logs of instances, merged by time.
     Logs(super::logs::LogsFlags),
+    /// Search, count or follow the log lines in the index.
+    Lines(super::lines::LinesFlags),
+    /// Show the documents that the lines of a source would become; no host is changed.
+    Try(super::try_source::TryFlags),
     /// Write what a client of a service needs: addresses, the CA, and files with its login; no host is contacted.
     Client(client::ClientFlags),
     /// Write the targets of metrics and the rules of alerts as files; no host is contacted.

@@ -9,6 +9,7 @@ const GROUPS: &[(&str, &[&str])] = &[
     ("Start a platform", &["init", "adopt", "import", "recover"]),
     ("Edit its files", &["validate", "fmt", "lock", "modules", "diff", "graph"]),
     ("See how it is", &["status", "logs", "gates", "jobs", "history", "observe"]),
+    ("Work with log lines", &["lines", "try"]),
     ("Connect other systems", &["client", "metrics", "firewall"]),
     ("Look things up", &["manual", "explain", "completions", "man"]),
     ("Start and stop instances", &["restart", "reload", "stop", "start", "release"]),

@@ -2,6 +2,7 @@
 
 use super::exit::Exit;
 use crate::diag::{Diag, Diagnostics, Sources};
+use crate::host::Masker;
 use crate::render::count;
 use miette::{GraphicalReportHandler, GraphicalTheme};
 
@@ -48,6 +49,15 @@ impl CliError {
             Self::Plain { message, help, exit } => Self::Plain { message, help: better.or(help), exit },
             other @ Self::Diagnostics(_) => other,
         }
+    }
+
+    /// The same without the values of secrets in its message.
+    #[must_use]
+    pub fn masked(mut self, masker: &Masker) -> Self {
+        if let Self::Plain { message, .. } = &mut self {
+            masker.mask(message);
+        }
+        self
     }
 
     /// Mistakes in the operator's files, with the texts that they point into.

@@ -245,6 +245,25 @@ Examples:
   esplan logs node1 --follow           new entries of one host, until Ctrl-C
   esplan logs ROLE --grep orders-3     the entries that have this text";
 
+/// `esplan lines`.
+pub(super) const LINES: &str = "\
+Exit codes: 0 searched, also without a match; 1 error or wrong query; 3 no answer, or a partial one.
+
+Examples:
+  esplan lines connection refused      the newest lines of the last hour with both words
+  esplan lines level:ERROR --since 1d --count-by host
+                                       the errors of a day on each host
+  esplan lines source:web --follow     new lines of one source, until Ctrl-C
+  esplan lines deadlock --around 5     the newest match, between the lines of its file";
+
+/// `esplan try`.
+pub(super) const TRY: &str = "\
+Exit codes: 0 shown, 1 error, 3 no host has lines that can be read.
+
+Examples:
+  esplan try web                       the last lines of the source `web` on a host
+  esplan try web access.log            the lines of this file, with the settings of `web`";
+
 /// `esapply reload`.
 pub(super) const RELOAD: &str = "\
 Examples:

@@ -35,6 +35,7 @@ mod job_rounds;
 mod jobs;
 mod journals;
 mod last_switched;
+mod lines;
 mod load;
 mod lock;
 mod lock_progress;
@@ -69,6 +70,7 @@ mod terminal;
 mod tool;
 mod tool_choice;
 mod tool_streams;
+mod try_source;
 mod validate;
 mod world;
 
@@ -110,6 +112,8 @@ pub fn esplan(modules: &'static Dir<'static>, docs: &Dir<'static>) -> Exit {
                 commands::status(&args.common, selection, snapshot, *format, &terminal).await
             }
             Some(EsplanCommand::Logs(flags)) => logs::logs(&args.common, flags, &terminal).await,
+            Some(EsplanCommand::Lines(flags)) => lines::lines(&args.common, flags, &terminal).await,
+            Some(EsplanCommand::Try(flags)) => try_source::try_source(&args.common, flags, &terminal).await,
             Some(EsplanCommand::Jobs(flags)) => jobs::jobs(&args.common, flags, &terminal).await,
             Some(EsplanCommand::Explain { module }) => commands::explain(&args.common, module, &terminal),
             Some(EsplanCommand::Diff(files)) => diff::diff(&args.common, files, &terminal),

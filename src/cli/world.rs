@@ -91,6 +91,11 @@ impl LiveConnections {
         read_description(&**self.transports.get(&host.name)?, &host.prefix).await.ok()
     }
 
+    /// A prober over these connections. Its caller masks the secrets in answers.
+    pub(crate) fn prober(&self, platform: &Platform) -> Prober {
+        Prober::new(Arc::new(platform.clone()), self.tunnels.clone())
+    }
+
     /// Probes the instances of this platform from now on, over the same connections.
     pub(crate) fn probe_instances_of(&mut self, platform: &Platform) {
         self.services = services(platform, &self.tunnels);

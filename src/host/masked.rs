@@ -70,7 +70,8 @@ impl Masker {
         text
     }
 
-    fn masked_json(&self, value: Value) -> Value {
+    /// The same in all texts and keys of a value.
+    pub fn masked_json(&self, value: Value) -> Value {
         match value {
             Value::String(text) => self.masked(text).into(),
             Value::Array(items) => items.into_iter().map(|item| self.masked_json(item)).collect(),

@@ -58,7 +58,7 @@ pub use network::{FirewallKind, NetworkFault, NetworkReport};
 pub use old_unit::OldUnit;
 pub use own_file::{declared_folder, folder_in, single_settings, unfit};
 pub use parse::parse;
-pub use printable::{is_hidden, printable, visible};
+pub use printable::{is_hidden, printable, visible, visible_json};
 pub use readings::{DiskUse, ValueReading};
 pub use records::{CurrentRun, Hold, HoldKind, SettingTrial, UndoRecord};
 pub use removed::FindModule;

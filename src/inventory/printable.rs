@@ -32,6 +32,19 @@ pub fn visible(text: &str) -> String {
     text.chars().map(|c| if is_hidden(c) && !matches!(c, '\n' | '\t') { '\u{fffd}' } else { c }).collect()
 }
 
+/// Untrusted data as one line of JSON, with an escape for each character that a terminal does not show.
+pub fn visible_json(value: &serde_json::Value) -> String {
+    let mut line = String::new();
+    for c in value.to_string().chars() {
+        if is_hidden(c) {
+            c.encode_utf16(&mut [0; 2]).iter().for_each(|unit| _ = write!(line, "\\u{unit:04x}"));
+        } else {
+            line.push(c);
+        }
+    }
+    line
+}
+
 /// Whether a terminal does not show the character.
 pub fn is_hidden(c: char) -> bool {
     let invisible = matches!(u32::from(c),

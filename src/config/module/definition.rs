@@ -19,6 +19,7 @@ use super::host::HostRequirements;
 use super::import::ImportSpec;
 use super::job::{Job, jobs};
 use super::kinds::{expr, module_name, module_names, sentence, template};
+use super::lines::{LinesSection, TrySection};
 use super::live::LiveSetting;
 use super::logs::LogFormat;
 use super::members::{MemberChanges, member_changes};
@@ -189,6 +190,10 @@ node! {
         progress: Vec<ProgressProbe> = child("progress", ProgressProbe::parts()).many(),
         /// Numbered lines that show whether the lines of its host reach their store.
         heartbeats: Option<HeartbeatSection> = child("heartbeats", HeartbeatSection::parts()).optional(),
+        /// How `esplan lines` searches the lines that it stores.
+        lines: Option<LinesSection> = child("lines", LinesSection::parts()).optional(),
+        /// How `esplan try` shows what it makes of lines.
+        try_source: Option<TrySection> = child("try", TrySection::parts()).optional(),
         /// Conditions before an instance is stopped.
         safe_to_stop: Vec<SafetyRule> = child("safe-to-stop", stop_rules()).or_empty(),
         /// How a service is changed.

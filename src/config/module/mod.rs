@@ -31,6 +31,7 @@ mod keys;
 mod kinds;
 mod lets;
 pub(super) mod library;
+mod lines;
 mod live;
 mod logs;
 mod members;
@@ -100,6 +101,7 @@ pub use import::{
 };
 pub use job::{DefaultSchedule, Job, JobFile, JobRepeat};
 pub use keys::{KeyPrecedence, KeyRules, OverruledKey};
+pub use lines::{LinesSection, TrySection};
 pub use live::LiveSetting;
 pub use logs::LogFormat;
 pub use members::{Leave, MemberChanges};

@@ -125,6 +125,9 @@ pub(super) const BURST: &[&str] = &["via"];
 /// In the requests of `heartbeats` to their store.
 pub(super) const RANGES: &[&str] = &["ranges", "stores"];
 
+/// In the requests of `lines` and `try`.
+pub(super) const REQUEST: &[&str] = &["request"];
+
 /// In `first-start`.
 pub(super) const CONFIG: &[&str] = &["config"];
 
@@ -149,6 +152,7 @@ pub(super) const ALL: &[&[&str]] = &[
     DECLARATION,
     BURST,
     RANGES,
+    REQUEST,
     SILENCE,
     ENTRY_SENT,
 ];
@@ -172,6 +176,7 @@ pub(super) const NOT_RESERVED: &[&str] = &[
     "stops_with",
     "via",
     "ranges",
+    "request",
     "stores",
     "silence",
     "present",

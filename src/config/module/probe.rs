@@ -63,6 +63,7 @@ impl Use {
     pub(super) const RANGES: Self = Self { sent: names::RANGES, judged: names::ANSWER };
     pub(super) const READ: Self = Self { sent: &["value"], judged: names::ANSWER };
     pub(super) const REASON: Self = Self { sent: &["row", "value"], judged: names::ANSWER };
+    pub(super) const REQUEST: Self = Self { sent: names::REQUEST, judged: names::ANSWER };
     pub(super) const SILENCE: Self = Self { sent: names::SILENCE, judged: names::ANSWER };
     pub(super) const STUCK: Self = Self { sent: names::LEFT, judged: names::STUCK };
     pub(super) const WRITE: Self = Self { sent: &["value", "now"], judged: names::VALUE };

@@ -17,7 +17,8 @@ pub(super) fn checked_templates(
     templates: &IndexMap<String, Template>,
     scope: &Scope,
 ) -> IndexMap<String, Template> {
-    let of_tools = module.tools.values().flat_map(|tool| tool.files.values());
+    let tools = module.tools.values().chain(module.try_source.iter().map(|section| &section.run));
+    let of_tools = tools.flat_map(|tool| tool.files.values());
     let of_collector = module.collects_metrics.iter().flat_map(|collector| collector.files.values());
     let plain = module.jobs.values().flat_map(|job| job.files.values()).chain(of_tools).chain(of_collector);
     let contents = module.files.iter().map(|file| &file.content).chain(plain.map(|file| &file.content));

@@ -1,0 +1,195 @@
+//! The kinds of searches: the newest lines, those around one, counts, and following.
+
+use super::fields;
+use super::follow::LineFollower;
+use super::output::{LineOutput, print, time_of};
+use super::store::{FindLines as _, FoundLines, LinePages, LineRequest, LineStore, StoredLine, WantedOfLines};
+use crate::cli::error::CliError;
+use crate::cli::exit::Exit;
+use crate::model::named;
+use crate::render::count;
+use std::ops::ControlFlow;
+use std::time::Duration;
+
+/// Pause between two rounds of `--follow`.
+const PAUSE: Duration = Duration::from_secs(1);
+/// The lines that `--follow` knows again. They take about 50 MiB.
+const MOST_REMEMBERED: usize = 1_000_000;
+
+pub(super) struct LineSearch<'a> {
+    pub(super) store: LineStore<'a>,
+    pub(super) output: LineOutput<'a>,
+    /// The query and the time.
+    pub(super) request: LineRequest,
+}
+
+impl LineSearch<'_> {
+    /// Counts the matches, and checks the query and its fields. `field` of the request gets its whole name.
+    pub(super) async fn begin(&mut self) -> Result<FoundLines, CliError> {
+        let elsewhere = self.store.elsewhere.iter().map(|name| format!("{name} stores its lines in another service"));
+        self.output.note_gaps(elsewhere);
+        let found = self.store.find(&self.request).await?;
+        self.output.note_gaps(found.gaps.clone());
+        if found.has_index {
+            let checked = self.check_fields().await;
+            // An index that does not answer may have the field.
+            checked.map_err(|error| if found.gaps.is_empty() { error } else { error.exiting(Exit::Unobserved) })?;
+        }
+        Ok(found)
+    }
+
+    async fn check_fields(&mut self) -> Result<(), CliError> {
+        let names = fields::named_in(self.request.query.as_deref().unwrap_or_default());
+        if names.is_empty() && self.request.field.is_none() {
+            return Ok(());
+        }
+        let known = self.store.fields().await?;
+        let mut used = names.iter().map(|name| fields::queried(name, &known)).collect::<Result<Vec<_>, _>>()?;
+        if let Some(name) = &mut self.request.field {
+            let field = fields::counted(name, &known)?;
+            name.clone_from(&field.name);
+            used.push(field);
+        }
+        for field in used.into_iter().filter(|field| !field.lacking.is_empty()) {
+            let request = LineRequest { query: None, indices: field.lacking.clone(), ..self.request.clone() };
+            let FoundLines { total, gaps, .. } = self.store.find(&request).await?;
+            let (name, indices) = (&field.name, named(&field.lacking));
+            let gap = format!("the field `{name}` is missing in {indices}, with {} of this time", lines(total));
+            self.output.note_gaps(gaps.into_iter().chain((total > 0).then_some(gap)));
+        }
+        Ok(())
+    }
+
+    pub(super) fn no_index(&self) -> String {
+        format!("there is no open index {}", named(&self.store.stores))
+    }
+
+    fn window(&self) -> String {
+        let since = time_of(self.request.since.unwrap_or_default());
+        self.request.until.map_or(format!("since {since}"), |until| format!("from {since} to {}", time_of(until)))
+    }
+
+    fn say_none(&self) {
+        let part = if self.output.exit() == Exit::Done { "" } else { " in the part that was searched" };
+        self.output.say(&format!("no line matches {}{part}; --since goes further back", self.window()));
+    }
+
+    async fn first(&mut self, request: LineRequest, most: usize) -> Result<Vec<StoredLine>, CliError> {
+        let (mut pages, mut found) = (LinePages::new(request, most), Vec::new());
+        while found.len() < most
+            && let Some(page) = pages.next(&self.store).await?
+        {
+            self.output.note_gaps(page.gaps);
+            found.extend(page.lines);
+        }
+        found.truncate(most);
+        Ok(found)
+    }
+
+    pub(super) async fn newest(&mut self, limit: usize, total: u64) -> Result<(), CliError> {
+        let request = LineRequest { backwards: true, ..self.request.clone() };
+        let found = self.first(request, limit.saturating_add(1)).await?;
+        print(found.iter().take(limit).rev().map(|line| self.output.line(line, None)))?;
+        if found.is_empty() {
+            self.say_none();
+        } else if found.len() > limit {
+            let all = lines(total.max(found.len() as u64));
+            self.output.say(&format!("the newest {limit} of {all} {}; --limit shows more", self.window()));
+        } else {
+            self.output.say(&format!("{} {}", count(found.len(), "line"), self.window()));
+        }
+        Ok(())
+    }
+
+    pub(super) async fn around(&mut self, each_side: usize, total: u64) -> Result<(), CliError> {
+        let Some(newest) = self.first(LineRequest { backwards: true, ..self.request.clone() }, 1).await?.pop() else {
+            self.say_none();
+            return Ok(());
+        };
+        let in_file = LineRequest { beside: Some(newest.document), ..LineRequest::default() };
+        // It has another position in the order of its file.
+        let Some(middle) = self.first(LineRequest { id: Some(newest.id), ..in_file.clone() }, 1).await?.pop() else {
+            let error = CliError::with_help("the index can't find the line by its file", "use --since and --until");
+            return Err(error.exiting(Exit::Unobserved));
+        };
+        let mut rows = vec![self.output.line(&middle, Some(true))];
+        for backwards in [true, false] {
+            let request = LineRequest { backwards, start: Some(middle.position.clone()), ..in_file.clone() };
+            let side = self.first(request, each_side.saturating_add(1)).await?;
+            let others = side.iter().filter(|line| line.id != middle.id).take(each_side);
+            rows.extend(others.map(|line| self.output.line(line, Some(false))));
+            if backwards {
+                rows.reverse();
+            }
+        }
+        print(rows)?;
+        if middle.document.get("file_id").is_none_or(serde_json::Value::is_null) {
+            self.output.say("these lines have no place in a file, so those of one millisecond may be mixed");
+        }
+        if total > 1 {
+            let (all, window) = (lines(total), self.window());
+            self.output.say(&format!("around the newest of {all} {window}; --until chooses an earlier one"));
+        }
+        Ok(())
+    }
+
+    pub(super) async fn counts(&mut self, limit: usize) -> Result<(), CliError> {
+        let request = LineRequest { wants: WantedOfLines::Counts, size: limit, ..self.request.clone() };
+        let found = self.store.find(&request).await?;
+        self.output.note_gaps(found.gaps);
+        print(self.output.counts(&found.counts))?;
+        if found.total == 0 {
+            self.say_none();
+            return Ok(());
+        }
+        let mut parts = vec![format!("{} {}", lines(found.total), self.window())];
+        if found.without > 0 {
+            parts.push(format!("{} without {}", found.without, request.field.unwrap_or_default()));
+        }
+        if found.others > 0 {
+            parts.push(format!("{} with other values; --limit shows more", found.others));
+        }
+        self.output.say(&parts.join(", "));
+        Ok(())
+    }
+
+    /// Prints new lines until their reader has gone. Without an index at the start, the query is checked when there is one.
+    pub(super) async fn follow(&mut self, has_index: bool) -> Result<(), CliError> {
+        if !has_index {
+            self.output.say(&format!("warning: {}; waiting for the first line", self.no_index()));
+            let any_line = LineRequest::default();
+            while !self.store.find(&any_line).await.is_ok_and(|found| found.has_index && found.gaps.is_empty()) {
+                tokio::time::sleep(PAUSE).await;
+            }
+            self.begin().await?;
+        }
+        self.output.say(&format!("following the lines that arrive {}", self.window()));
+        let since = self.request.since.unwrap_or_default();
+        let mut follower = LineFollower::new(self.request.query.clone(), since, MOST_REMEMBERED);
+        let mut was_whole = true;
+        loop {
+            let take = |lines: &[StoredLine]| match print(lines.iter().map(|line| self.output.line(line, None))) {
+                Ok(true) => ControlFlow::Continue(()),
+                end => ControlFlow::Break(end),
+            };
+            let problem = match follower.round(&self.store, take).await {
+                Ok(ControlFlow::Break(end)) => return end.map(drop),
+                Ok(ControlFlow::Continue(gaps)) => gaps.into_iter().next(),
+                Err(failure) => Some(failure.to_string()),
+            };
+            match &problem {
+                Some(why) if was_whole => self.output.say(&format!("warning: lines are delayed; trying again: {why}")),
+                None if !was_whole => self.output.say("the search answers in full again"),
+                _ => {}
+            }
+            was_whole = problem.is_none();
+            let overrun = "so many lines match that one which the index shows late may be left out; narrow the query";
+            self.output.note_gaps(follower.is_overrun.then(|| overrun.to_owned()));
+            tokio::time::sleep(PAUSE).await;
+        }
+    }
+}
+
+fn lines(number: u64) -> String {
+    count(usize::try_from(number).unwrap_or(usize::MAX), "line")
+}

@@ -55,7 +55,7 @@ impl Drop for Following {
 }
 
 fn secured_platform() -> Lab {
-    let lab = Lab::new("lines", &format!("{CLUSTER}{SECRETS}"));
+    let lab = Lab::new("lines", &CLUSTER.replace("roles {", SECRETS));
     let authority = ca("platform");
     certify(&lab, &authority, (1..=3).map(|host| lab.address(host)).collect(), "node");
     for (name, text) in [("ca.pem", &*authority.pem()), ("ops.hash", HASH), ("ops.password", PASSWORD)] {
@@ -181,7 +181,7 @@ fn a_partial_answer_is_no_success(lab: &Lab) {
 }
 
 #[test]
-#[ignore = "three secured search nodes, and their restart: 10 minutes"]
+#[ignore = "three secured search nodes, and their restart: 7 minutes"]
 fn lines_are_searched_counted_and_followed() {
     let lab = secured_platform();
     says(&lab, &[], 3, "the lines can't be searched");

@@ -102,6 +102,8 @@ pub(super) fn module() -> Module {
         logins: Vec::new(),
         provides: Vec::new(),
         heartbeats: None,
+        lines: None,
+        try_source: None,
         backup: None,
         metrics: None,
         alerts: Vec::new(),

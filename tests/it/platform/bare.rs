@@ -18,6 +18,8 @@ pub(crate) fn bare_module(name: &str) -> Module {
         logins: Vec::new(),
         provides: Vec::new(),
         heartbeats: None,
+        lines: None,
+        try_source: None,
         backup: None,
         status_values: Vec::new(),
         preview: None,

@@ -33,6 +33,8 @@ pub(crate) fn module(module: &str) -> Module {
         logins: Vec::new(),
         provides: Vec::new(),
         heartbeats: None,
+        lines: None,
+        try_source: None,
         backup: None,
         status_values: Vec::new(),
         preview: None,

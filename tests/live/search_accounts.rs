@@ -12,6 +12,8 @@ use std::time::SystemTime;
 
 const API: &str = "/_plugins/_security/api";
 const MAPPING: &str = r#"role-mapping "readall" users="app";"#;
+const READER: &str = r#"account "reader" password="client" roles="reader"
+    security-role "reader" cluster="cluster_composite_ops_ro" indices="lines-* .kibana*" allow="read";"#;
 const CLIENTS: &str = r#"
     elastalert on="node1" { rules "rules/"; run-every "3s"; search-user "alerts"; search-password "client"; }
     metricbeat on="node1" { output "elasticsearch"; period "2s"; search-user "beat"; search-password "client"; }
@@ -34,6 +36,14 @@ fn a_role_limits_its_account(lab: &Lab) {
     assert_eq!(app.send("POST", "/other/_doc", Some(&document)).0, 403);
     assert_eq!(app.status("GET", "/other*/_count"), 200, "the mapping lets it read everything");
     assert_eq!(client(lab, "app:guessed").status("GET", "/"), 401);
+}
+
+fn a_reader_sees_dashboards_and_changes_none(lab: &Lab) {
+    let index = json!({ "aliases": { ".kibana": {} }, "settings": { "number_of_replicas": 0 } });
+    assert_eq!(client(lab, OPS).send("PUT", "/.kibana_1", Some(&index)).0, 200);
+    let reader = client(lab, &format!("reader:{CLIENT_PASSWORD}"));
+    assert_eq!(reader.status("GET", "/.kibana/_search"), 200);
+    assert_eq!(reader.status("DELETE", "/.kibana/_doc/1"), 403);
 }
 
 /// The stand-in for Beats has no TLS, so the test sends their requests.
@@ -99,7 +109,7 @@ fn a_foreign_account_stays_until_it_is_taken_over(lab: &Lab) {
 #[ignore = "five minutes"]
 fn accounts_follow_the_file_without_a_restart() {
     let secrets = format!("{CA}secret \"client\" \"client.password\" from=\"file\"");
-    let roles = format!("opensearch on=\"node1\" {{ {SMALL} {TLS} {APP_LINES} {MAPPING} }}{CLIENTS}");
+    let roles = format!("opensearch on=\"node1\" {{ {SMALL} {TLS} {READER} {APP_LINES} {MAPPING} }}{CLIENTS}");
     let lab = Lab::new("search-accounts", &cluster(&secrets, &roles));
     write_files(&lab, &[("first", &ca("first"))]);
     put(&lab, "client.password", CLIENT_PASSWORD);
@@ -109,6 +119,7 @@ fn accounts_follow_the_file_without_a_restart() {
     let mut printed = lab.esapply(&all_but_the_beat).expect(0).text();
     let node = lab.pid("opensearch", "node1");
     a_role_limits_its_account(&lab);
+    a_reader_sees_dashboards_and_changes_none(&lab);
     a_beat_may_load_its_template_and_write(&lab);
     the_clients_do_their_work_and_no_other(&lab);
 

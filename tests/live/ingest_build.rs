@@ -1,5 +1,5 @@
 //! An OpenSearch that has both ingest pipelines and a security plugin. The registries have the plugin for a version whose
-//! build lacks pipelines, so that build gets their module, the one that it extends, and `reindex` from conda-forge's 2.19.1.
+//! build lacks pipelines, so that build gets their module and three others from conda-forge's 2.19.1.
 
 use crate::lab::Lab;
 use std::fs;
@@ -19,7 +19,7 @@ version=$1 whole=$2 bare=$3
 top=opensearch-$version
 mkdir "$top"
 tar -xf "$bare" -C "$top"
-for module in ingest-common lang-painless reindex; do
+for module in analysis-common ingest-common lang-painless reindex; do
     tar -xf "$whole" -C "$top" modules/$module
     sed -i "s/^opensearch.version=.*/opensearch.version=$version/" "$top/modules/$module/plugin-descriptor.properties"
 done

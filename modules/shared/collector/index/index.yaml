@@ -17,6 +17,29 @@ processors:
       statements:
       - merge_maps(log.cache, log.body, "upsert")
       - set(log.body, log.cache)
+    # `flatten` repeats a key for each value below it, so its work can grow with the square of a line's length.
+    # A long line is flattened if it is short without its texts. Otherwise only declared fields are looked up.
+    - error_mode: silent
+      conditions:
+      - Len(log.body.string) > 8192 and log.attributes["index.day"] == nil
+      statements:
+      - set(log.cache["all"], log.attributes["fields"]) where IsMap(log.attributes["fields"])
+      # A shipper does not parse a line of this length. Numbers get quotes, because `ParseJSON` would round them.
+      - set(log.cache["line"], log.body) where Len(log.body) > 65536 and HasPrefix(log.body, "{")
+      - replace_pattern(log.cache["line"], "\"((?:[^\"\\\\]|\\\\.)*)\"|(-?\\d[-+.\\deE]*)", "\"$$1$$2\"")
+      - set(log.cache["all"], ParseJSON(log.cache["line"])) where log.cache["line"] != nil
+      - set(log.cache["keys"], String(log.cache["all"]))
+      - replace_pattern(log.cache["keys"], "(\"(?:[^\"\\\\]|\\\\.)*\":)|\"(?:[^\"\\\\]|\\\\.)*\"", "0$$1")
+      - flatten(log.cache["all"]) where Len(log.cache["keys"]) <= 8192
+      # These bytes are still more than the 1,024 characters that are indexed.
+      - truncate_all(log.cache["all"], 4100) where log.cache["line"] != nil
+      - merge_maps(log.cache["all"], log.attributes["fields"], "upsert") where log.cache["line"] != nil
+      - set(log.attributes["fields"], log.cache["all"]) where Len(log.cache["keys"]) <= 8192
+{%- for one in field %}
+{%- for way in ways_to(one.name) %}
+      - {{ 'set(log.attributes["fields"]["' ~ one.name ~ '"], String(log.cache["all"]' ~ way ~ ')) where log.cache["all"]' ~ way ~ ' != nil' }}
+{%- endfor %}
+{%- endfor %}
     # A receiver that tries again sends the records that have been changed here.
     - conditions:
       - log.attributes["index.day"] == nil
@@ -37,10 +60,12 @@ processors:
       - delete_key(log.attributes, "file.id")
       - delete_key(log.attributes, "log.file.record_offset")
       - merge_maps(log.cache, log.attributes, "insert")
-      # A key is repeated for each value below it, so work and result can grow with the square of a line's length.
-      - flatten(log.cache) where Len(log.body["message"]) <= 8192
+      - flatten(log.cache) where Len(log.cache) > 0 and Len(log.body["message"]) <= 8192
       - delete_matching_keys(log.cache, "(?s)^.{257}")
       - set(log.body["fields"], Split(ToKeyValueString(log.cache, "=", "\u001f"), "\u001f")) where Len(log.cache) > 0
+{%- for one in typed_sources %}
+      - {{ 'set(log.body["typed"], {' ~ one.names | each(typed_entry) | join(', ') ~ '}) where log.body["source"] == ' ~ one.name | ottl_string ~ ' and Len(log.cache) > 0' }}
+{%- endfor %}
 {%- for one in field %}
       - {{ 'set(log.body["typed"]["' ~ one.name ~ '"], String(log.cache["' ~ one.name ~ '"])) where log.cache["' ~ one.name ~ '"] != nil' }}
 {%- endfor %}

@@ -10,7 +10,7 @@ from typing import IO, Dict, Iterator, List, NamedTuple, Optional, Tuple
 
 from followed_file import SAMPLE, FollowedFile, Record, digest_of, open_regular, size_of, unread_loss
 from log_files import COMPRESSED, Inode, inode_of, stamp_of
-from rotation import Neighbours, earlier_paths, family_of, folders_around, is_closed
+from rotation import Neighbours, earlier_paths, family_of, folders_around, is_unlistable
 from source import STAMP_PRECISION, Source
 
 # Most seconds from the end of a copy until the truncation of its original is noticed.
@@ -230,10 +230,7 @@ class Discovery:
         vanished = [record for record in touched if record.doubt]
         new = [one.record for one in self.new if one.record.source == source.id]
         paths = sorted({record.path for record in vanished + new})
-        for folder in filter(is_closed, sorted({folder for path in paths for folder in folders_around(path)})):
-            if (stamp_of(folder) or 0) / 1e9 > stopped - STAMP_PRECISION and not source.excluded(folder + "/*"):
-                doubt = "can't be listed, and may have got rotated files during a pause of the shipper"
-                self.add_finding(Record(source.id, folder, doubt=doubt, was_active=True))
+        self.doubt_unlistable(paths, stopped, source)
         for path in paths:
             unexplained = [one for one in vanished if one.path == path]
             for rotated in self.neighbours.rotated(path):
@@ -242,6 +239,17 @@ class Discovery:
                 except OSError as error:
                     self.note_loss(Record(source.id, rotated), f"was rotated, and can't be read: {error.strerror}")
         self.note_names()
+
+    def doubt_unlistable(self, paths: List[str], stopped: float, source: Source) -> None:
+        around = sorted({folder for path in paths for folder in folders_around(path)})
+        closed = [folder for folder in around if is_unlistable(folder) and not source.excluded(folder + "/*")]
+        for folder in {os.path.realpath(folder): folder for folder in closed}.values():
+            stamp = stamp_of(folder)
+            # Without a stamp it may have changed, unless the folder above it is the one that is closed.
+            is_unknown = stamp is None and not is_unlistable(os.path.dirname(folder))
+            if is_unknown or (stamp or 0) / 1e9 > stopped - STAMP_PRECISION:
+                doubt = "can't be listed, and may have got rotated files during a pause of the shipper"
+                self.add_finding(Record(source.id, folder, doubt=doubt, was_active=True))
 
     def add_rotated(self, current: Match, rotated: str, stopped: float, vanished: List[Record]) -> None:
         source = current.source

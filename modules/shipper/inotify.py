@@ -1,6 +1,7 @@
 """Lets Linux tell when a quiet file changes. It does not see writes of other hosts, or through mapped memory."""
 
 import errno
+import logging
 import os
 import struct
 from contextlib import suppress
@@ -45,6 +46,7 @@ class Inotify:
         if number >= 0:
             self.watched[number] = Watch(followed, followed.file)
         elif self.last_error() not in (errno.EACCES, errno.ESTALE):
+            logging.error("inotify has failed, so all files are polled: %s", os.strerror(self.last_error()))
             self.events.close()
             self.events, self.watched = None, {}
 

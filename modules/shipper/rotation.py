@@ -37,7 +37,7 @@ def folders_around(path: str) -> Set[str]:
     return folders | {os.path.join(folder, name) for folder in folders for name in SUBFOLDERS}
 
 
-def is_closed(folder: str) -> bool:
+def is_unlistable(folder: str) -> bool:
     """The `.` needs the right to enter it."""
     try:
         os.scandir(folder + "/.").close()
@@ -66,7 +66,7 @@ class Neighbours:
     def list_around(self, path: str) -> None:
         for place in sorted(folders_around(path) - self.listed):
             self.listed.add(place)
-            if is_closed(place):
+            if is_unlistable(place):
                 continue
             for entry in Search([]).entries(place):
                 with suppress(OSError):

@@ -16,6 +16,7 @@ import reports
 from followed_file import Record
 from follower import Follower
 from handover import Handover, Origin
+from journal import Journal, JournalPosition
 from positions import Positions
 from source import Source
 
@@ -36,6 +37,8 @@ class Progress:
     report: Optional[str] = None
     # The last time at which each source was followed.
     followed: Dict[str, float] = field(default_factory=dict)
+    # The `JournalPosition` of each source that reads the journal.
+    journals: Dict[str, Any] = field(default_factory=dict)
 
 
 def restored(kind: Any, saved: Dict[str, Any]) -> Any:
@@ -47,7 +50,7 @@ def source_of(settings: Dict[str, Any], handover_folder: str) -> Source:
     try:
         return Source(settings, handover_folder)
     except re.error as error:
-        sys.exit(f'logs "{settings["name"]}" has a mistake in `begins`: {error.msg}')
+        sys.exit(f'logs "{settings["name"]}" has a mistake in `begins` or `drop`: {error.msg}')
 
 
 class Work:
@@ -70,7 +73,12 @@ class Work:
         self.progress: Progress = restored(Progress, saved.pop(PROGRESS, {}))
         inherited = collector_positions.read_all(self.data, self.progress.followed)
         records = (restored(Record, one) for one in saved.values())
-        self.follower = Follower(self.sources, records)
+        self.journals = [
+            Journal(source, restored(JournalPosition, self.progress.journals.get(source.id, {})))
+            for source in self.sources
+            if source.is_journal
+        ]
+        self.follower = Follower([source for source in self.sources if not source.is_journal], records)
         self.follower.start(self.progress.followed, inherited, time.monotonic())
 
     def run(self, ended: Event) -> None:
@@ -81,6 +89,8 @@ class Work:
 
     def step(self, now: float) -> None:
         self.follower.step(now)
+        for journal in self.journals:
+            journal.step(now)
         self.note_delivery()
         if now >= self.next_save:
             self.next_save = now + REPORT_EVERY
@@ -91,6 +101,9 @@ class Work:
 
     def finish(self, now: float) -> None:
         self.follower.note_deliveries(now)
+        for journal in self.journals:
+            journal.note_delivery()
+            journal.stop()
         self.note_delivery()
         self.save()
 
@@ -102,8 +115,11 @@ class Work:
         progress = self.progress
         if progress.report and self.sends_reports:
             return
-        news = reports.take_news(self.follower)
-        state = {"sources": reports.totals(self.follower), "obstacles": reports.obstacles(self.follower, now)}
+        news = reports.take_news(self.follower) + reports.take_journal_news(self.journals)
+        state = {
+            "sources": {**reports.totals(self.follower), **reports.journal_totals(self.journals)},
+            "obstacles": [*reports.obstacles(self.follower, now), *reports.journal_obstacles(self.journals, now)],
+        }
         if self.sends_reports and (news or state != self.told or now - self.told_at >= QUIET_REPORT_EVERY):
             self.told, self.told_at = state, now
             progress.number += 1
@@ -112,6 +128,7 @@ class Work:
 
     def save(self) -> None:
         self.progress.followed = {source.id: time.time() for source in self.sources if source.is_followed}
+        self.progress.journals = {one.source.id: asdict(one.position) for one in self.journals}
         self.positions.save({**self.follower.take_changes(), PROGRESS: asdict(self.progress)})
 
     def save_and_send(self) -> None:

@@ -190,7 +190,8 @@ class FollowedFile:
     def hand_over(self, folder: str, form: EntryFormat, now: float) -> None:
         """One part at a time, so that the lines of a file stay in order."""
         is_final = not self.file or (not self.unread and now - self.changed >= form.patience)
-        cut, record = form.cut(self.buffer, is_final), self.record
+        record = self.record
+        cut = form.cut(self.buffer, is_final, record.delivered)
         if cut.length:
             origin = Origin(record.id, shown(record.path), record.delivered, record.salt or "")
             self.part = Part(Handover(folder, origin, cut.text), cut.length, cut.documents, now)

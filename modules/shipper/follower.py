@@ -195,8 +195,8 @@ class Follower:
                 followed.error = f"{source.folder}: {error.strerror}"
         followed.waiting_since = (followed.waiting_since or now) if followed.waiting else None
         has_grown = followed.beginning and now - followed.changed < LIVELY_FOR
-        is_watched = has_grown or followed.error or followed.unmatched_since is not None
-        if not followed.waiting and not (followed.file and is_watched):
+        needs_each_step = has_grown or followed.error or followed.unmatched_since is not None
+        if not followed.waiting and not (followed.file and needs_each_step):
             self.let_rest(followed)
 
     def let_rest(self, followed: FollowedFile) -> None:
@@ -231,7 +231,9 @@ class Follower:
 
     def new_salt(self, followed: FollowedFile) -> str:
         """It follows from the name and the first line, so it is the same after a loss of the positions."""
-        first_line = followed.buffer[:200].partition(b"\n")[0]
+        # A guess at a masked word could be checked against its hash.
+        is_masked = self.sources[followed.record.source].is_masked
+        first_line = b"" if is_masked else followed.buffer[:200].partition(b"\n")[0]
         salt = hashlib.sha256(os.fsencode(family_of(followed.record.path)) + first_line).hexdigest()[:8]
         if salt in self.salts or not self.knows_all_salts:
             salt, self.has_unsaved_salt = followed.record.id[:8], True

@@ -4,12 +4,14 @@ import json
 from typing import Any, Dict, Iterator, List
 
 from follower import Follower
+from journal import PATH, Journal
 from log_files import shown
 
 # Most bytes of each list in a report. The whole must fit into one message.
 LIST_BYTES = 200_000
 # Seconds without a delivery after which a source is stuck, and a single file.
 STUCK_AFTER, FILE_STUCK_AFTER = 60, 300
+STUCK = "is not sent; `esplan logs shipper` has the reason"
 
 
 def take_news(follower: Follower) -> List[Dict[str, Any]]:
@@ -65,7 +67,7 @@ def all_obstacles(follower: Follower, now: float) -> Iterator[List[str]]:
         if followed.error:
             yield [source.name, followed.record.path, f"can't be sent: {followed.error}"]
         elif followed.part and now - max(followed.part.since, source.last_delivery) > STUCK_AFTER:
-            yield [source.name, followed.record.path, "is not sent; `esplan logs shipper` has the reason"]
+            yield [source.name, followed.record.path, STUCK]
         elif followed.waiting_since is not None and now - followed.waiting_since > FILE_STUCK_AFTER:
             yield [source.name, followed.record.path, "is not sent; it waits behind other files, or for a line end"]
     for source in follower.sources.values():
@@ -80,3 +82,34 @@ def obstacles(follower: Follower, now: float) -> List[List[str]]:
             found.append([source, shown(path), cause])
             room -= len(json.dumps(found[-1]))
     return found
+
+
+def take_journal_news(journals: List[Journal]) -> List[Dict[str, Any]]:
+    news: List[Dict[str, Any]] = []
+    for journal in journals:
+        position = journal.position
+        empty = {"source": journal.source.name, "path": PATH, "start": 0, "end": 0, "loss": None, "doubt": None}
+        if position.documents:
+            part = {"start": position.reported, "end": position.delivered, "documents": position.documents}
+            news.append({**empty, "id": position.id, **part})
+        if position.doubt:
+            # Under the journal's own id, its next lines would settle the doubt.
+            doubt = {"documents": 0, "doubt": position.doubt, "was_active": position.was_active}
+            news.append({**empty, "id": f"{position.id}-{position.delivered}", **doubt})
+        position.reported, position.documents, position.doubt = position.delivered, 0, None
+    return news
+
+
+def journal_totals(journals: List[Journal]) -> Dict[str, Dict[str, int]]:
+    return {
+        one.source.name: {"files": 1, "bytes": one.position.delivered, "waiting": one.part.length if one.part else 0}
+        for one in journals
+    }
+
+
+def journal_obstacles(journals: List[Journal], now: float) -> Iterator[List[str]]:
+    for journal in journals:
+        if journal.error:
+            yield [journal.source.name, PATH, f"can't be read: {journal.error}"]
+        elif journal.part and now - journal.part.since > STUCK_AFTER:
+            yield [journal.source.name, PATH, STUCK]

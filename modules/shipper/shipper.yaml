@@ -42,6 +42,9 @@ receivers:
     {#- After a power failure a file can be shorter than its position. By default nothing is read until it is as long again. #}
     on_truncate: read_new
     include_file_path: true
+{%- if source.encoding %}
+    encoding: {{ source.encoding }}
+{%- endif %}
 {%- if source.entry %}
     multiline:
       line_start_pattern: {{ source.entry }}
@@ -54,23 +57,35 @@ receivers:
     start_at: beginning
     poll_interval: {{ '1s' if source.is_followed else '500ms' }}
     max_concurrent_files: 64
-    max_log_size: {{ source.longest }}
+    {#- In JSON a byte can take six. #}
+    max_log_size: {{ source.longest * (8 if is_rewritten(source) else 1) }}
     max_log_size_behavior: split
     preserve_leading_whitespaces: true
     include_file_name: false
     include_file_record_offset: true
     attributes:
       source: {{ source.name }}
-{%- if source.is_json or source.is_followed and source.entry %}
     operators:
-{%- endif %}
-{%- if source.is_followed and source.entry %}
+{%- if is_rewritten(source) %}
+    - {type: json_parser, id: rewritten, parse_ints: true, on_error: send_quiet}
+    - {type: move, from: attributes.text, to: body, on_error: send_quiet}
+{%- elif source.is_followed and source.entry %}
     - type: regex_replace
       field: body
       regex: '\x1e'
       replace_with: "\n"
 {%- endif %}
-{%- if source.is_json %}
+    - {type: regex_replace, id: byte_order_mark, field: body, regex: '^\x{feff}', on_error: send_quiet}
+    - {type: regex_replace, id: colours, field: body, regex: '\x1b\[[0-9;:]*[mK]', on_error: send_quiet}
+{%- if source.mask %}
+    - type: regex_replace
+      id: mask
+      field: body
+      regex: {{ source.mask }}
+      replace_with: $$keep***
+      on_error: drop_quiet
+{%- endif %}
+{%- if source.format in ['json', 'container'] %}
     - type: json_parser
       if: {{ has_fields }}
       parse_to: attributes.fields
@@ -83,10 +98,12 @@ receivers:
   syslog/{{ transport }}:
     {{ transport }}:
       listen_address: "{{ host.address | url_host }}:{{ syslog_port }}"
+      add_attributes: true
 {%- if transport == 'tcp' %}
       {#- With its structured data and invalid UTF-8 a message is up to six times as large in Kafka. #}
       max_log_size: 128KiB
 {%- else %}
+      resolve_names: false
       one_log_per_packet: true
       async: {processors: 16, max_queue_length: 1000}
 {%- endif %}
@@ -96,44 +113,23 @@ receivers:
     attributes:
       source: syslog
     operators:
+    {#- `none` reads only the priority. #}
+{%- for protocol in ['rfc3164', 'rfc5424', 'none'] | reject('equalto', syslog_format) %}
+    - type: syslog_parser
+      id: {{ 'as_' ~ protocol }}
+      if: attributes.priority == nil
+      protocol: {{ protocol }}
+      location: Local
+      on_error: send_quiet
+{%- endfor %}
     - {type: remove, field: attributes.message, on_error: send_quiet}
+    - {type: move, from: 'attributes["net.peer.ip"]', to: attributes.sender, on_error: send_quiet}
+{%- for name in ['transport', 'host.ip', 'host.port', 'peer.port'] + (['host.name', 'peer.name'] if transport == 'tcp' else []) %}
+    - {type: remove, field: {{ 'attributes["net.' ~ name ~ '"]' }}, on_error: send_quiet}
+{%- endfor %}
     retry_on_failure: {{ retry }}
 {%- endfor %}
 processors:
-{#- After an error a receiver sends the same records again, as the processors have left them. #}
-{%- set is_new = 'log.attributes["uid"] == nil and IsString(log.body)' %}
-{%- for source in all %}
-{%- set zone = ', ' ~ source.zone | ottl_string if source.zone else '' %}
-  {{ 'transform/time/' ~ source.id }}:
-    error_mode: silent
-    log_statements:
-    - context: log
-      conditions: {{ [is_new] }}
-      statements:
-      - set(log.cache["text"], log.body)
-{%- if source.is_json %}
-{%- for name in ['ts', 'time', 'timestamp', '@timestamp'] %}
-      - set(log.cache["text"], log.attributes["fields"]["{{ name }}"]) where log.attributes["fields"]["{{ name }}"] != nil
-{%- endfor %}
-      {#- Seconds or milliseconds since 1970. A smaller number is a duration. #}
-      - set(log.cache["epoch"], Double(log.cache["text"])) where not IsString(log.cache["text"])
-      - set(log.time, Unix(0, Int(log.cache["epoch"] * 1000000.0) * 1000)) where log.cache["epoch"] > 1.0e9 and log.cache["epoch"] < 5.0e9
-      - set(log.time, Unix(0, Int(log.cache["epoch"]) * 1000000)) where log.cache["epoch"] > 1.0e12 and log.cache["epoch"] < 5.0e12
-{%- for keys in [['severity'], ['log', 'level'], ['log.level'], ['level']] %}
-{%- set value = 'log.attributes["fields"]["' ~ keys | join('"]["') ~ '"]' %}
-      - {{ 'set(log.severity_text, ' ~ value ~ ') where IsString(' ~ value ~ ')' }}
-{%- endfor %}
-{%- endif %}
-      - {{ 'set(log.cache, ExtractPatterns(log.cache["text"], ' ~ (source.time ~ level_pattern) | ottl_string ~ '))' }}
-      - set(log.severity_text, log.cache["level"]) where log.cache["level"] != nil and log.cache["level"] != ""
-{%- for date, layout in [(['year', 'month', 'day'], '%Y %m %d %T'), (['y', 'mon', 'mday'], '%Y %b %d %T')] %}
-{%- set parts = 'log.cache["' ~ (date + ['clock']) | join('"], log.cache["') ~ '"]' %}
-{#- The Collector counts nanoseconds in 64 bits, which can't hold every year. #}
-{%- set found = 'log.cache["' ~ date[0] ~ '"] >= "2000" and log.cache["' ~ date[0] ~ '"] < "2100" and log.cache["offset"]' %}
-      - {{ 'set(log.time, Time(Concat([' ~ parts ~ '], " "), "' ~ layout ~ '"' ~ zone ~ ')) where ' ~ found ~ ' == ""' }}
-      - {{ 'set(log.time, Time(Concat([' ~ parts ~ ', log.cache["offset"]], " "), "' ~ layout ~ ' %z")) where ' ~ found ~ ' != ""' }}
-{%- endfor %}
-{%- endfor %}
   # A line that is sent again has the same id, also if its file was rotated meanwhile.
   transform/id:
     error_mode: silent
@@ -165,6 +161,10 @@ processors:
       - >-
         set(log.attributes["uid"], Concat([log.attributes["uid"], log.attributes["file.salt"]], ""))
         where log.time_unix_nano == 0 and log.attributes["file.salt"] != nil
+{%- if 'journal' in all | map(attribute='wrapping') %}
+      - set(log.attributes["uid"], log.attributes["entry.id"]) where log.attributes["entry.id"] != nil
+      - delete_key(log.attributes, "entry.id")
+{%- endif %}
       - delete_key(log.attributes, "file.shift")
       - delete_key(log.attributes, "file.salt")
 service:
@@ -191,6 +191,6 @@ service:
 {%- if transports %}
     logs/syslog:
       receivers: [syslog/tcp, syslog/udp]
-      processors: {{ processors }}
+      processors: {{ ['transform/time/syslog'] + processors }}
       exporters: {{ exporters }}
 {%- endif %}

@@ -6,11 +6,19 @@ from typing import Any, Dict, Optional
 
 from entries import EntryFormat
 from log_files import Inode, Matches, Search, pattern_of, stamp_of
+from rewriting import RewrittenFormat
 
 # Seconds between two searches while no folder changes. New permissions of a file do not show in its folder.
 SEARCH_EVERY = 60
 # Two changes of a folder within this many seconds may leave the same stamp.
 STAMP_PRECISION = 2
+
+
+def format_of(settings: Dict[str, Any]) -> EntryFormat:
+    if settings.get("is_rewritten"):
+        return RewrittenFormat(settings)
+    begins = settings["entry"] if settings["is_followed"] else None
+    return EntryFormat(begins, settings["longest"], bool(settings.get("guesses_entries")))
 
 
 class Source:
@@ -24,7 +32,9 @@ class Source:
         # Heartbeats have their own count.
         self.is_reported = self.name != "heartbeat"
         self.ignore_older: Optional[int] = settings["ignore_older"]
-        self.format = EntryFormat(settings["entry"] if self.is_followed else None, settings["longest"])
+        self.is_journal = settings.get("wrapping") == "journal"
+        self.is_masked = bool(settings.get("is_masked"))
+        self.format = format_of(settings)
         self.folder = os.path.join(handover_folder, self.id)
         self.matches = Matches({}, {}, {}, {})
         # During a start: when the last process has stopped following it.

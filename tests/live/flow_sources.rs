@@ -82,7 +82,7 @@ pub fn check_sources(lab: &Lab, host: &str, address: &str, ask: Ask<'_>) {
     let events = of_source(ask, "events", 4);
     assert_eq!(times(&events[..3]), [WRITTEN + 500, WRITTEN + 250, WRITTEN + 750]);
     assert_eq!(events[3]["message"], deep);
-    assert!(has_field(&events[0], "user.id=7") && events[0]["level"] == "warn", "{}", events[0]);
+    assert!(has_field(&events[0], "user.id=7") && events[0]["level"] == "WARN", "{}", events[0]);
 
     let entries = of_source(ask, "java", 2);
     assert_eq!(times(&entries), [WRITTEN + 250, WRITTEN + 1000]);
@@ -93,7 +93,7 @@ pub fn check_sources(lab: &Lab, host: &str, address: &str, ask: Ask<'_>) {
     assert!(rest[0]["@timestamp"].as_u64() > Some(WRITTEN), "{}", rest[0]);
 
     for document in of_source(ask, "syslog", 2) {
-        assert!(has_field(&document, "hostname=router") && document["level"] == "err", "{document}");
+        assert!(has_field(&document, "hostname=router") && document["level"] == "ERROR", "{document}");
     }
 }
 

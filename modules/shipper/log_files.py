@@ -1,18 +1,21 @@
-"""Finds the files of a shipper's sources. As a program it prints what they match, as JSON.
+"""Finds the files of a shipper's sources. As a program it prints what they match, or the last lines of one, as JSON.
 
-    python3 - SOURCES HOST <log_files.py
+    python3 - SOURCES HOST [NAME] <log_files.py
 
 Plans run it on hosts that have no shipper yet, so it imports no other file of the module.
 """
 
+import base64
 import errno
 import json
 import os
 import re
 import stat
+import subprocess
 import sys
+import zlib
 from functools import lru_cache
-from typing import Any, Dict, Iterator, List, NamedTuple, Optional, Pattern, Set, Tuple
+from typing import Any, Dict, Iterator, List, NamedTuple, Optional, Pattern, Set, Tuple, Union
 
 # The device and the number.
 Inode = Tuple[int, int]
@@ -23,6 +26,10 @@ TOKEN = re.compile(r"\\.|\[[!^]?(?:\\.|[^\]\\])+\]|/\*\*(?=/|$)|\*+|.", re.DOTAL
 ABSENT = (errno.ENOENT, errno.ENOTDIR, errno.ELOOP)
 # Most paths in each list of the output.
 MOST_NAMED = 100
+# Most files in a sample, and most lines and bytes of each.
+SAMPLED_FILES, SAMPLED_LINES, SAMPLED_BYTES = 10, 1000, 2 << 20
+# Most characters of all packed lines. A probe may print 1 MiB.
+LARGEST_SAMPLE = 900_000
 
 
 def alternatives(glob: str) -> List[str]:
@@ -207,5 +214,77 @@ def is_forbidden(path: str) -> bool:
     return not os.access(path, os.R_OK) and os.path.exists(path)
 
 
+def packed(data: bytes) -> str:
+    return base64.b64encode(zlib.compress(data)).decode()
+
+
+def split_lines(data: bytes, encoding: Optional[str]) -> List[bytes]:
+    """With their ends. In UTF-16 those count only at an even place."""
+    end = "\n".encode(encoding or "utf-8")
+    places = [0, *(found.end() for found in re.finditer(end, data) if found.end() % len(end) == 0), len(data)]
+    return [data[start:stop] for start, stop in zip(places, places[1:]) if start < stop]
+
+
+def last_lines(source: Dict[str, Any], path: str, room: int) -> Dict[str, Any]:
+    start = 0
+    if source["wrapping"] == "journal":
+        command = ["journalctl", "--quiet", "--all", "--output=json", f"--lines={SAMPLED_LINES}"]
+        data = subprocess.run(command, stdout=subprocess.PIPE, check=True).stdout
+    else:
+        with open(path, "rb") as file:
+            start = file.seek(max(file.seek(0, os.SEEK_END) - SAMPLED_BYTES + 1, 0) // 2 * 2)
+            data = file.read(SAMPLED_BYTES)
+    # A mask may not match the rest of a line.
+    lines = split_lines(data, source["encoding"])[bool(start) :]
+    kept = lines[-SAMPLED_LINES:]
+    while sum(map(len, kept)) > SAMPLED_BYTES or len(packed(b"".join(kept))) > room:
+        kept = kept[len(kept) // 2 or 1 :]
+    if not kept:
+        raise OSError("it has no line, or its last one is too long")
+    is_cut = bool(start) or len(kept) < len(lines)
+    return {"source": source["id"], "path": shown(path), "data": packed(b"".join(kept)), "is_cut": is_cut}
+
+
+def own_zone() -> Optional[str]:
+    try:
+        with open("/etc/localtime", "rb") as file:
+            return packed(file.read())
+    except OSError:
+        return None
+
+
+def sample(sources: List[Dict[str, Any]], name: str) -> Union[str, Dict[str, Any]]:
+    """The last lines of the newest files for `esplan try`, or why there are none."""
+    taken: Set[Inode] = set()
+    files: List[Tuple[float, str, Dict[str, Any]]] = []
+    problems: List[str] = []
+    for source in sources:
+        matches = Search(source["exclude"]).find(source["include"])
+        own = {inode_of(one): path for path, one in matches.files.items() if one.st_size and inode_of(one) not in taken}
+        taken.update(own)
+        if name in (source["name"], source["line"]):
+            unreadable = [*matches.unreadable, *filter(is_forbidden, own.values())]
+            problems += [f"the shipper's user can't read {shown(path)}" for path in unreadable]
+            if source["wrapping"] != "journal":
+                reasons = (why_nothing(glob, matches) for glob in source["written"])
+                problems += [f"files= {why}" for why in reasons if why]
+                files += [(matches.files[one].st_mtime, one, source) for one in own.values() if not is_forbidden(one)]
+            elif own and not unreadable:
+                files.append((0, "the journal", source))
+            elif not unreadable:
+                problems.append("this host has no journal")
+    newest = sorted(files, key=lambda file: file[:2])[-SAMPLED_FILES:]
+    parts = []
+    for _, path, source in newest:
+        try:
+            parts.append(last_lines(source, path, LARGEST_SAMPLE // len(newest)))
+        except (OSError, subprocess.CalledProcessError) as error:
+            problems.append(f"{shown(path)} can't be sampled: {error}")
+    if not parts:
+        return problems[0] if problems else "its files are missing or empty, or belong to an earlier `logs` line"
+    return {"parts": parts, "zone": own_zone(), "problems": problems[:SAMPLED_FILES]}
+
+
 if __name__ == "__main__":
-    json.dump(list(survey(json.loads(sys.argv[1]), sys.argv[2])), sys.stdout)
+    declared = json.loads(sys.argv[1])
+    json.dump(sample(declared, sys.argv[3]) if sys.argv[3:] else list(survey(declared, sys.argv[2])), sys.stdout)

@@ -37,7 +37,7 @@ fn lines_are_parsed_before_anything_is_applied() {
     assert!(lab.esplan(&["try", "shpo"]).expect(1).stderr.contains("name one of: shop"));
     assert!(lab.esplan(&["try", "shop"]).expect(3).stderr.contains("matches no file"));
 
-    fs::write(lab.controller.join("given"), LOG).expect("written");
+    fs::write(lab.controller.join("given"), LOG.trim_end()).expect("written");
     let counts = json!({"lines": 3, "dropped": 1, "documents": 2, "with_time": 1, "with_level": 1, "with_fields": 1, "unmatched": 1});
     let message = "2026-01-31 18:00:00.250 WARN took 12ms with ***";
     let first =

@@ -102,6 +102,11 @@ class Journal:
         # Why it can't be read at the moment.
         self.error: Optional[str] = None
 
+    @property
+    def waiting(self) -> int:
+        """Bytes that are under way. How much the journal has beyond them is unknown."""
+        return self.part.length if self.part else 0
+
     def step(self, now: float) -> None:
         self.note_delivery()
         if self.part:

@@ -101,10 +101,7 @@ def take_journal_news(journals: List[Journal]) -> List[Dict[str, Any]]:
 
 
 def journal_totals(journals: List[Journal]) -> Dict[str, Dict[str, int]]:
-    return {
-        one.source.name: {"files": 1, "bytes": one.position.delivered, "waiting": one.part.length if one.part else 0}
-        for one in journals
-    }
+    return {one.source.name: {"files": 1, "bytes": one.position.delivered, "waiting": one.waiting} for one in journals}
 
 
 def journal_obstacles(journals: List[Journal], now: float) -> Iterator[List[str]]:

@@ -12,6 +12,8 @@ sys.path += [str(MODULES / folder) for folder in ("shipper", "shared/collector/a
 
 import follow  # noqa: E402
 
+REWRITTEN = dict(is_rewritten=True, guesses_entries=False, encoding=None, wrapping=None, drop=None)
+
 
 def numbered(word, count):
     return "".join(f"{word} {number}\n" for number in range(count))
@@ -62,7 +64,7 @@ class HostCase(unittest.TestCase):
                 self.deliver()
 
     def told(self, key):
-        return [one[key] for report in self.reports for one in report["news"] if one[key]]
+        return [one[key] for report in self.reports for one in report["news"] if one.get(key)]
 
     def assert_whole(self):
         self.run_for(25)

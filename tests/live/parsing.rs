@@ -1,0 +1,166 @@
+//! What the real Collector makes of the lines in `fixtures/lines`. All were written at 20:15:30 UTC on 26 December 2026.
+
+use crate::flow_support::{VERSIONS, provide_collector};
+use crate::lab::Lab;
+use serde_json::{Value, json};
+use std::fs;
+use std::path::Path;
+
+const CLUSTER: &str = r#"
+cluster "{cluster}" { user "es_cluster"; supervisor "supervisord"; }
+versions { VERSIONS }
+hosts { app1 address="{network}.1" transport="local"; }
+roles { opensearch on="app1"; shipper on="app1" { logs "app" files="/app.log" PROPERTIES; } }
+"#;
+
+const WRITTEN: &str = "2026-12-26T20:15:30";
+
+pub fn sample(name: &str) -> Vec<u8> {
+    fs::read(Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/lines").join(name)).expect("a sample")
+}
+
+struct Parser(Lab);
+
+impl Parser {
+    fn new(name: &str) -> Self {
+        let lab = Lab::new(name, &Self::cluster(""));
+        provide_collector(&lab);
+        lab.esplan(&["lock"]).expect(0);
+        Self(lab)
+    }
+
+    fn cluster(properties: &str) -> String {
+        CLUSTER.replace("VERSIONS", VERSIONS).replace("PROPERTIES", properties)
+    }
+
+    #[track_caller]
+    fn documents(&self, properties: &str, lines: impl AsRef<[u8]>, count: usize) -> Vec<Value> {
+        self.0.write(&Self::cluster(properties));
+        fs::write(self.0.controller.join("given"), lines).expect("written");
+        let mut command = self.0.command("esplan", &["try", "app", "given", "--format", "json"]);
+        let output = command.env("TZ", "UTC").output().expect("esplan");
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        let report: Value = serde_json::from_slice(&output.stdout).expect("JSON");
+        let documents = report["documents"].as_array().expect("documents").clone();
+        assert_eq!(documents.len(), count, "{documents:#?}");
+        documents
+    }
+}
+
+fn second(document: &Value) -> Option<&str> {
+    document["time"].as_str().map(|time| &time[..WRITTEN.len()])
+}
+
+fn has_any(document: &Value, words: &[&str]) -> bool {
+    words.iter().any(|word| document["message"].as_str().expect("a message").contains(word))
+}
+
+fn expected_level(document: &Value) -> Option<&'static str> {
+    let exceptions: [(&[&str], _); 4] = [
+        (&["auditd", "squid", "\"GET /", "haproxy", "nginx-msec", "nginx-time_local"], None),
+        (&["nginx-emerg", "php-error", "pg-est"], Some("FATAL")),
+        (&["redis", " short", " long"], Some("WARN")),
+        (&["pg-cet"], Some("INFO")),
+    ];
+    exceptions.into_iter().find(|(words, _)| has_any(document, words)).map_or(Some("ERROR"), |(_, level)| level)
+}
+
+#[test]
+#[ignore = "needs the Collector"]
+fn usual_lines_have_their_time_and_level() {
+    let parser = Parser::new("parsing-usual");
+    let inputs = [
+        ("", "forms.log", 44),
+        ("", "forms.json", 18),
+        (r#"format="json""#, "forms.json", 18),
+        (r#"format="json""#, "bom.json", 2),
+        (r#"zone="Europe/Berlin""#, "zones.log", 9),
+    ];
+    for (properties, name, count) in inputs {
+        for document in parser.documents(properties, sample(name), count) {
+            assert_eq!(document["level"].as_str(), expected_level(&document), "{document}");
+            assert!(!has_any(&document, &["\u{1b}", "\u{feff}"]), "{document}");
+            if has_any(&document, &["klog", "rsyslog-traditional"]) {
+                // Their year is that of the reading.
+                assert_eq!(second(&document).map(|time| &time[4..]), Some(&WRITTEN[4..]), "{document}");
+            } else {
+                assert_eq!(second(&document), (!has_any(&document, &["12/26/2026"])).then_some(WRITTEN), "{document}");
+            }
+        }
+    }
+    for document in &parser.documents("", sample("zones.log"), 9)[..8] {
+        assert_eq!(second(document), Some(WRITTEN), "{document}");
+    }
+}
+
+#[test]
+#[ignore = "needs the Collector"]
+fn a_doubtful_time_or_level_is_read_only_as_declared() {
+    let parser = Parser::new("parsing-declared");
+    let traps = String::from_utf8(sample("traps.log")).expect("text");
+    for document in parser.documents("", &traps, traps.lines().count()) {
+        assert!(document["time"].is_null() && document["level"].is_null(), "{document}");
+    }
+    let declared = [
+        (r#"zone="America/Chicago""#, "2026-12-26 14:15:30 CST ERROR"),
+        (r#"time-layout="%m/%d/%Y %I:%M:%S %p""#, "12/26/2026 08:15:30.5 PM ERROR"),
+        (
+            r#"format="json" time-key="a.at" level-key="how""#,
+            r#"{"a": {"at": 1798316130}, "how": "err", "level": "x"}"#,
+        ),
+        (r#"pattern="^%{WORD:level};%{NOTSPACE:time}""#, "e;2026-12-26T20:15:30Z"),
+    ];
+    for (properties, line) in declared {
+        let document = &parser.documents(properties, line, 1)[0];
+        assert_eq!((second(document), document["level"].as_str()), (Some(WRITTEN), Some("ERROR")), "{document}");
+    }
+    let more_than_declared = "12/26/2026 08:15:30 PM\n12/26/2026 21:15:30 +0100\n";
+    for document in parser.documents(r#"time-layout="%m/%d/%Y %H:%M:%S""#, more_than_declared, 2) {
+        assert_eq!(second(&document), None, "{document}");
+    }
+}
+
+#[test]
+#[ignore = "needs the Collector"]
+fn encodings_and_entries_of_several_lines() {
+    let parser = Parser::new("parsing-entries");
+    for (encoding, name) in [("utf-8", "bom"), ("utf-16le", "utf16"), ("latin1", "latin1")] {
+        let first = &parser.documents(&format!("encoding=\"{encoding}\""), sample(&format!("{name}.log")), 3)[0];
+        let message = format!("2026-12-26 20:15:30.12 ERROR {name} Anmeldung für Müller fehlgeschlagen 0");
+        assert_eq!((first["message"].as_str(), second(first)), (Some(message.as_str()), Some(WRITTEN)));
+    }
+    let entries = ["tomcat.log", "logback.log", "java.log", "python.log"].map(sample).concat();
+    let documents = parser.documents(r#"format="multiline""#, entries, 14);
+    assert!(documents.iter().all(|document| document["level"].is_string()), "{documents:#?}");
+}
+
+#[test]
+#[ignore = "needs the Collector"]
+fn formats_give_fields_and_other_lines_arrive_whole() {
+    let parser = Parser::new("parsing-formats");
+    let access = r#"shop:443 ::1 - ann [26/Dec/2026:21:15:30 +0100] "GET /a?key=7 HTTP/1.1" 503 12 "-" "c \"8\"""#;
+    let formats = [
+        (
+            "access",
+            access,
+            json!({
+                "vhost": "shop", "client": "::1", "user": "ann", "method": "GET", "path": "/a", "query": "key=***",
+                "protocol": "HTTP/1.1", "status": "503", "bytes": "12", "agent": r#"c \"8\""#,
+            }),
+        ),
+        ("logfmt", r#"msg="a b" key=7 ts=1798316130"#, json!({"msg": "a b", "key": "***", "ts": "1798316130"})),
+        ("syslog", "2026-12-26T20:15:30Z a sh[7]: b", json!({"hostname": "a", "appname": "sh", "proc_id": "7"})),
+    ];
+    for (format, line, fields) in formats {
+        let properties = format!(r#"format="{format}" mask="(?P<keep>key=)[0-9]+""#);
+        let documents = parser.documents(&properties, format!("{line}\nsomething else\n"), 2);
+        assert_eq!((&documents[0]["fields"], second(&documents[0])), (&fields, Some(WRITTEN)));
+        assert_eq!(documents[1], json!({"time": null, "level": null, "fields": {}, "message": "something else"}));
+    }
+    for (name, count) in [("docker.log", 5), ("cri.log", 3)] {
+        let documents = parser.documents(r#"format="container""#, sample(name), count);
+        assert!(documents.iter().all(|document| second(document) == Some(WRITTEN)));
+        let statuses: Vec<_> = documents.iter().filter_map(|document| document["fields"]["status"].as_u64()).collect();
+        assert_eq!(statuses, [503, 500], "{name}");
+    }
+}

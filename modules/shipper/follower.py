@@ -233,8 +233,8 @@ class Follower:
         """It follows from the name and the first line, so it is the same after a loss of the positions."""
         # A guess at a masked word could be checked against its hash.
         is_masked = self.sources[followed.record.source].is_masked
-        first_line = b"" if is_masked else followed.buffer[:200].partition(b"\n")[0]
-        salt = hashlib.sha256(os.fsencode(family_of(followed.record.path)) + first_line).hexdigest()[:8]
+        mark = b"%d" % followed.inode[1] if is_masked else followed.buffer[:200].partition(b"\n")[0]
+        salt = hashlib.sha256(os.fsencode(family_of(followed.record.path)) + mark).hexdigest()[:8]
         if salt in self.salts or not self.knows_all_salts:
             salt, self.has_unsaved_salt = followed.record.id[:8], True
         self.salts.add(salt)

@@ -22,7 +22,10 @@ processors:
       statements:
       - set(log.cache, log.attributes["fields"]) where log.attributes["fields"] != nil
 {%- if source.format == 'logfmt' %}
-      - set(log.cache, ParseKeyValue(log.body))
+      - set(log.cache[""], log.body)
+      - {{ 'replace_pattern(log.cache[""], ' ~ logfmt_word | ottl_string ~ ', ' ~ '$1="$2$3"' | ottl_string ~ ')' }}
+      - set(log.cache, ParseKeyValue(log.cache[""]))
+      - delete_key(log.cache, "")
 {%- endif %}
 {%- for pattern in patterns %}
       - {{ 'merge_maps(log.cache, ExtractGrokPatterns(log.body, ' ~ pattern | ottl_string ~ ', true), "upsert")' }}
@@ -66,16 +69,7 @@ processors:
       - {{ 'set(log.severity_text, String(' ~ number ~ ')) where log.severity_text == "" and ' ~ matches(number, '^[1-6]0$') }}
       - {{ 'set(log.severity_text, ' ~ field_at(['s']) ~ ') where log.severity_text == "" and ' ~ has_field(['s']) ~ ' and ' ~ field_at(['t', '$date']) ~ ' != nil' }}
 {%- endif %}
-{%- if source.time_layout %}
-    # A time of the declared layout.
-    - conditions: {{ [lacks_time] }}
-      statements:
-      - {{ extract(time_or_line, '^(?:.*?\\D)??(?P<time>' ~ layout_pattern(source.time_layout) ~ ')' ~ after_clock) }}
-      - {{ 'set(log.cache["word"], "") where not ' ~ matches(cached('word'), zone_names) }}
-      {#- The layout must not leave out a part of the time. Only `zone` can stand for the name of one. #}
-      - {{ 'set(log.time, Time(log.cache["time"], ' ~ source.time_layout | ottl_string ~ zone ~ ')) where '
-           ~ joined(['half', 'offset'] + ([] if zone or '%z' in source.time_layout else ['word']), '') ~ ' == ""' }}
-{%- else %}
+{%- if not source.time_layout %}
     # The commonest time and level.
     - conditions: {{ [lacks_time] }}
       statements:
@@ -83,6 +77,7 @@ processors:
       - {{ 'set(log.time, ' ~ local_time ~ ') where log.cache["offset"] == ""' }}
       - {{ 'set(log.time, ' ~ time_with_offset ~ ') where log.cache["offset"] > ""' }}
       - set(log.severity_text, log.cache["level"]) where log.severity_text == "" and log.cache["level"] != nil
+{%- endif %}
     # Other times, first in parts.
     - conditions: {{ [lacks_time] }}
       statements:
@@ -92,6 +87,11 @@ processors:
       statements:
       - set(log.cache, log.attributes["time.parts"])
       - delete_key(log.attributes, "time.parts")
+{%- if source.time_layout %}
+{%- for name, layout in [('date', '%F'), ('clock', '%T.%f')] + ([('offset', '%z')] if '%z' in source.time_layout else []) %}
+      - {{ 'set(' ~ cached(name) ~ ', FormatTime(Time(log.cache["declared"], ' ~ source.time_layout | ottl_string ~ ', "UTC"), "' ~ layout ~ '"))' }}
+{%- endfor %}
+{%- else %}
 {%- for name, layout in date_layouts | items %}
       - {{ 'replace_pattern(' ~ cached(name) ~ ', "[-/.]", " ") where ' ~ cached(name) ~ ' > ""' }}
       - {{ 'set(log.cache["date"], FormatTime(Time(' ~ cached(name) ~ ', "' ~ layout ~ '", "UTC"), "%F")) where ' ~ cached(name) ~ ' > ""' }}
@@ -105,6 +105,8 @@ processors:
 {%- set day = 'Time(' ~ cached(name) ~ ', "' ~ layout ~ '", "UTC")' %}
       - {{ 'set(log.cache["date"], FormatTime(' ~ day ~ ', "%F")) where ' ~ cached(name) ~ ' > "" and log.cache["year"] == "" and Now() - ' ~ day ~ ' < Duration("8700h")' }}
 {%- endfor %}
+{%- endif %}
+      - delete_key(log.cache, "date") where log.cache["doubtful"] > ""
       - >-
         set(log.cache["clock"], FormatTime(Time(Concat([log.cache["clock"], " ", ToUpperCase(log.cache["half"]), "M"], ""),
         "%I:%M:%S %p", "UTC"), "%T.%f")) where log.cache["half"] > ""
@@ -123,7 +125,6 @@ processors:
       - >-
         set(log.time, Unix(Int(log.cache["seconds"]), Int(Substring(Concat([log.cache["fraction"], log.cache["digits"], "000000000"],
         ""), 0, 9)))) where log.cache["seconds"] != nil
-{%- endif %}
 {%- if source.format != 'access' %}
     # A level in the text.
     - conditions: {{ ['log.severity_text == "" and ' ~ is_new] }}

@@ -7,6 +7,9 @@ from typing import Any, Dict, Iterator, List, NamedTuple
 from entries import BLANKS, DECORATION, Cut, EntryFormat
 from wrapping import UNWRAPPERS, Unwrapped
 
+# Characters of an entry in which `drop` is searched. Python's time can grow with their square, and all sources wait.
+SEARCHED = 4096
+
 
 class Line(NamedTuple):
     # Places in the data, in bytes.
@@ -25,25 +28,26 @@ class RewrittenFormat(EntryFormat):
         self.unwrap = UNWRAPPERS[settings["wrapping"]]
         # Only a whole line of journalctl can be read.
         self.splits_lines = settings["wrapping"] != "journal"
-        self.drop = re.compile(without_leading_wildcard(settings["drop"]), re.ASCII) if settings["drop"] else None
+        drop = settings["drop"]
+        self.drop = re.compile(without_leading_wildcard(drop), re.ASCII | re.MULTILINE) if drop else None
 
     def cut(self, data: bytes, is_final: bool, offset: int) -> Cut:
         # The first byte of a character of UTF-16 may have been skipped as a part of a hole.
         padding = offset % len(self.line_end)
-        entries = self.entries(list(self.lines(bytes(padding) + data)))
+        entries = self.entries(list(self.lines(bytes(padding) + data, is_final)))
         if entries and not is_final and self.may_grow(entries[-1]):
             entries.pop()
         rewritten: List[bytes] = []
         dropped = 0
         for entry in entries:
             text = "".join(map(text_of, entry)).rstrip(BLANKS.decode())
-            if text and self.drop and self.drop.search(DECORATION.sub("", text)):
+            if text and self.drop and self.drop.search(DECORATION.sub("", text), 0, SEARCHED):
                 dropped += 1
             else:
                 rewritten += self.as_json(text, entry[0].content, offset + max(entry[0].start - padding, 0))
         return Cut(entries[-1][-1].end - padding if entries else 0, b"".join(rewritten), len(rewritten), dropped)
 
-    def lines(self, data: bytes) -> Iterator[Line]:
+    def lines(self, data: bytes, is_final: bool) -> Iterator[Line]:
         start, width = 0, len(self.line_end)
         while start < len(data):
             limit = start + self.longest if self.splits_lines else len(data) + 1
@@ -52,7 +56,7 @@ class RewrittenFormat(EntryFormat):
                 found = data.find(self.line_end, found + 1, limit)
             end = found + width if found >= 0 else min(limit, len(data))
             text = data[start : found if found >= 0 else end].decode(self.encoding, "replace")
-            yield Line(start, end, self.unwrap(text), found < 0 and end < limit)
+            yield Line(start, end, self.unwrap(text), found < 0 and end < limit and not is_final)
             start = end
 
     def entries(self, lines: List[Line]) -> List[List[Line]]:
@@ -80,7 +84,7 @@ class RewrittenFormat(EntryFormat):
         return entry[-1].is_open or (not is_full and bool(self.begins or entry[-1].content.is_partial))
 
     def as_json(self, text: str, first: Unwrapped, offset: int) -> Iterator[bytes]:
-        """Only an entry of the journal can be too long here. A character may take 4 bytes."""
+        """Only an entry of the journal can be too long here. Its characters are counted, not its bytes."""
         most = self.longest if self.splits_lines else self.longest // 2
         for place in range(0, len(text), most):
             attributes = {
@@ -100,5 +104,5 @@ def text_of(line: Line) -> str:
 
 
 def without_leading_wildcard(pattern: str) -> str:
-    """A search finds the same lines without it. With it, Python's time grows with the square of a line's length."""
+    """A search finds the same lines without it, and much sooner."""
     return re.sub(r"^(\(\?i\))?\.\*\??", r"\1", pattern)

@@ -81,7 +81,7 @@ receivers:
     - type: regex_replace
       id: mask
       field: body
-      regex: {{ source.mask }}
+      regex: {{ '(?m)' ~ source.mask }}
       replace_with: $$keep***
       on_error: drop_quiet
 {%- endif %}

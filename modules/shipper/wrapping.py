@@ -55,6 +55,7 @@ def from_journal(line: str) -> Unwrapped:
         return Unwrapped(line)
     fields = {name: journal_text(entry[key])[:LONGEST_FIELD] for key, name in JOURNAL_FIELDS.items() if key in entry}
     fields["priority"] = PRIORITIES.get(journal_text(entry.get("PRIORITY")), "info")
+    # Equal lines of one write differ only in the number that the cursor has.
     entry_id = hashlib.sha256(cursor.encode()).hexdigest()[:24]
     return Unwrapped(journal_text(entry.get("MESSAGE")), time, fields, id=entry_id)
 

@@ -36,7 +36,7 @@ class Entries(HostCase):
             self.assert_documents("{}\r\n{}\n{}{}\n".format(*lines).encode(encoding), lines, encoding=encoding)
 
     def test_an_entry_is_dropped_whole(self):
-        data = b"10:00 a\n b\n10:01 c\n \x1b[1mnoi\x1b[0mse\n10:02 d\n"
+        data = b"10:00 a\n b\n10:01 c\n \x1b[1mnoi\x1b[0mse\n10:02 d"
         self.assert_documents(data, ["10:00 a\n b", "10:02 d"], entry=TIMED, drop=".*noise")
 
     def test_the_parts_of_a_containers_line_are_joined(self):

@@ -71,6 +71,7 @@ fn usual_lines_have_their_time_and_level() {
     let parser = Parser::new("parsing-usual");
     let inputs = [
         ("", "forms.log", 44),
+        ("", "more-forms.log", 7),
         ("", "forms.json", 18),
         (r#"format="json""#, "forms.json", 18),
         (r#"format="json""#, "bom.json", 2),
@@ -114,9 +115,9 @@ fn a_doubtful_time_or_level_is_read_only_as_declared() {
         let document = &parser.documents(properties, line, 1)[0];
         assert_eq!((second(document), document["level"].as_str()), (Some(WRITTEN), Some("ERROR")), "{document}");
     }
-    let more_than_declared = "12/26/2026 08:15:30 PM\n12/26/2026 21:15:30 +0100\n";
-    for document in parser.documents(r#"time-layout="%m/%d/%Y %H:%M:%S""#, more_than_declared, 2) {
-        assert_eq!(second(&document), None, "{document}");
+    let more_than_declared = "12/26/2026 08:15:30 PM\n12/26/2026 21:15:30 +0100\n12/26/2026 21:15:30 CET\n";
+    for document in parser.documents(r#"time-layout="%m/%d/%Y %H:%M:%S""#, more_than_declared, 3) {
+        assert_eq!(second(&document), Some(WRITTEN), "{document}");
     }
 }
 
@@ -148,7 +149,11 @@ fn formats_give_fields_and_other_lines_arrive_whole() {
                 "protocol": "HTTP/1.1", "status": "503", "bytes": "12", "agent": r#"c \"8\""#,
             }),
         ),
-        ("logfmt", r#"msg="a b" key=7 ts=1798316130"#, json!({"msg": "a b", "key": "***", "ts": "1798316130"})),
+        (
+            "logfmt",
+            r#"msg="a b" flag why=can't key=7 ts=1798316130"#,
+            json!({"msg": "a b", "why": "can't", "key": "***", "ts": "1798316130"}),
+        ),
         ("syslog", "2026-12-26T20:15:30Z a sh[7]: b", json!({"hostname": "a", "appname": "sh", "proc_id": "7"})),
     ];
     for (format, line, fields) in formats {

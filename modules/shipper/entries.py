@@ -35,7 +35,7 @@ class EntryFormat:
         self.patience = 2 if begins else 60
 
     def cut(self, data: bytes, is_final: bool, offset: int) -> Cut:
-        """The whole entries at the beginning of the data, which is at `offset` of its file; all of it if it is final."""
+        """The whole entries at the beginning of the data, which is at `offset` of its file; all if it is final."""
         lines = self.joined(data)
         length = len(data)
         if not is_final:

@@ -1,4 +1,4 @@
-"""Decodes, unwraps and drops entries. They lose their length by that, so each is handed over as JSON with its offset."""
+"""Decodes, unwraps and drops entries. That changes their length, so each is handed over as JSON with its offset."""
 
 import json
 import re

@@ -6,6 +6,7 @@
 import base64
 import json
 import os
+import re
 import signal
 import sys
 import zlib
@@ -52,14 +53,17 @@ class TriedFile:
             raise failure(f"has made {len(self.documents)} documents of {self.expected} entries")
         self.documents.sort(key=lambda document: document.get("offset") or 0)
         # The first one may be the rest of an entry, which a mask does not match.
-        if self.is_cut and self.documents and (self.source["entry"] or self.source["wrapping"] == "container"):
+        begins_at_cut = self.is_cut and self.documents and not (self.dropped and self.documents[0].get("offset"))
+        if begins_at_cut and (self.source["entry"] or self.source["wrapping"] == "container"):
             self.lines -= self.documents.pop(0)["message"].count("\n") + 1
 
     def is_unmatched(self, document: Json) -> bool:
         fields = document.get("fields") or {}
+        if self.source["pattern"]:
+            return fields.keys().isdisjoint(re.findall(r"(?:%[{]\w+:|\(\?P?<)([\w.]+)", self.source["pattern"]))
         if self.source["format"] == "container":
             return "stream" not in fields
-        return not fields and bool(self.source["pattern"] or self.source["format"] not in ("plain", "multiline"))
+        return not fields and self.source["format"] not in ("plain", "multiline")
 
 
 def unpacked(text: str) -> bytes:
@@ -90,6 +94,8 @@ def read_file(sources: List[Json]) -> TriedFile:
     data = sys.stdin.buffer.read(LARGEST_FILE + 1)
     if len(data) > LARGEST_FILE:
         sys.exit(f"the file has more than {LARGEST_FILE >> 20} MiB\n\nhelp: tail -n 1000 FILE | esplan try SOURCE -")
+    if data.startswith(b"\x1f\x8b"):
+        sys.exit("the file is compressed\n\nhelp: zcat FILE | tail -n 1000 | esplan try SOURCE -")
     if not data:
         sys.exit("the file is empty\n\nhelp: name a file with some lines")
     return TriedFile(sources[0], data)

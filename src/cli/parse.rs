@@ -16,11 +16,24 @@ const LONGEST: usize = 80;
 /// Wrong usage, `--help` and `--version`: clap's own report, ready to be printed.
 pub fn parse<P: Parser>(words: impl IntoIterator<Item = impl Into<OsString> + Clone>) -> Result<P, clap::Error> {
     let mut command = grouped(P::command());
-    let matches = command.try_get_matches_from_mut(words)?;
+    let words: Vec<OsString> = words.into_iter().map(Into::into).collect();
+    let matches = match command.try_get_matches_from_mut(&words) {
+        Err(help) if help.kind() == ErrorKind::DisplayHelp && has_negation_like_help(&words) => {
+            let message = "a word that begins with `-` is an option\n\n  tip: write NOT, or put `--` before the query";
+            return Err(command.error(ErrorKind::UnknownArgument, message));
+        }
+        parsed => parsed?,
+    };
     if let Some(error) = misplaced(&mut command, &matches) {
         return Err(error);
     }
     P::from_arg_matches(&matches).map_err(|error| error.format(&mut command))
+}
+
+/// clap reads `lines -host:a` as `-h`, and would end with 0.
+fn has_negation_like_help(words: &[OsString]) -> bool {
+    let mut query = words.iter().skip_while(|word| *word != "lines");
+    query.any(|word| word != "-h" && word.to_string_lossy().starts_with("-h"))
 }
 
 /// An error for an option of the program itself before a command, which would not see it.

@@ -136,6 +136,9 @@ fn check_samples(lab: &Lab, machines: &Machines) {
     ] {
         await_count(lab, query, count);
     }
+    // Docker's lines have a `status`, too, without a type.
+    let untyped = lab.esplan(&["lines", "typed.status:503", "--since", "2026-01-01T00:00:00Z"]).expect(0).stderr;
+    assert!(untyped.contains("`typed.status` does not cover 2 lines"), "{untyped}");
 }
 
 fn check_journal_through_a_crash(lab: &Lab, machines: &Machines) {

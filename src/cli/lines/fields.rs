@@ -52,7 +52,8 @@ pub(super) fn queried<'a>(name: &str, fields: &'a [StoredField]) -> Result<&'a S
     let fits = |field: &&StoredField| field.name == name || pattern.iter().any(|one| one.matches(&field.name));
     fields.iter().filter(fits).min_by_key(|field| field.lacking.len()).ok_or_else(|| {
         let similar = || nearest(name, fields.iter().map(|field| field.name.as_str()));
-        let others = format!("fields:\"{name}=VALUE\" finds a field without a type, and \"{name}: TEXT\" a text");
+        let others =
+            format!("fields:\"{name}=VALUE\" finds a field without a type; a text with a colon needs double quotes");
         let help = match ending_with(name, fields).map(|field| field.name.as_str()).or_else(similar) {
             Some(meant) => format!("did you mean `{meant}`? Otherwise {others}"),
             None => others,

@@ -30,7 +30,7 @@ const FOLLOWED_AGE: i64 = 60_000;
 #[derive(Debug, Args)]
 #[command(after_help = super::examples::LINES)]
 pub struct LinesFlags {
-    /// Words that a line must all have, "a phrase", FIELD:VALUE, OR, NOT and brackets. Without it: all lines.
+    /// Words that a line must all have, `'"a phrase"'`, FIELD:VALUE, OR, NOT and brackets. Without it: all lines.
     #[arg(value_name = "QUERY")]
     pub query: Vec<String>,
     /// Begin this long ago or at this time, e.g. 10m, 2d, 2026-01-31T18:00:00Z. By default 1h before the end, and 1m with

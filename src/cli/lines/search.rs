@@ -3,7 +3,9 @@
 use super::fields;
 use super::follow::LineFollower;
 use super::output::{LineOutput, print, time_of};
-use super::store::{FindLines as _, FoundLines, LinePages, LineRequest, LineStore, StoredLine, WantedOfLines};
+use super::store::{
+    FindLines as _, FoundLines, LinePages, LineRequest, LineStore, SearchFailure, StoredLine, WantedOfLines,
+};
 use crate::cli::error::CliError;
 use crate::cli::exit::Exit;
 use crate::model::named;
@@ -15,6 +17,8 @@ use std::time::Duration;
 const PAUSE: Duration = Duration::from_secs(1);
 /// The lines that `--follow` knows again. They take about 50 MiB.
 const MOST_REMEMBERED: usize = 1_000_000;
+/// Of the lines that wait in memory for their order.
+const MOST_BYTES: usize = 256 << 20;
 
 pub(super) struct LineSearch<'a> {
     pub(super) store: LineStore<'a>,
@@ -50,6 +54,17 @@ impl LineSearch<'_> {
             name.clone_from(&field.name);
             used.push(field);
         }
+        for field in used.iter().filter(|field| field.missed.is_some()) {
+            let FoundLines { total, gaps, .. } =
+                self.store.find(&LineRequest { query: field.missed.clone(), ..self.request.clone() }).await?;
+            self.output.note_gaps(gaps);
+            // They may be of a source that the query leaves out, so the answer need not be partial.
+            if total > 0 {
+                let (name, missed) = (&field.name, lines(total));
+                self.output
+                    .say(&format!("warning: `{name}` does not cover {missed} of this time, whose value has no type"));
+            }
+        }
         for field in used.into_iter().filter(|field| !field.lacking.is_empty()) {
             let request = LineRequest { query: None, indices: field.lacking.clone(), ..self.request.clone() };
             let FoundLines { total, gaps, .. } = self.store.find(&request).await?;
@@ -76,11 +91,21 @@ impl LineSearch<'_> {
 
     async fn first(&mut self, request: LineRequest, most: usize) -> Result<Vec<StoredLine>, CliError> {
         let (mut pages, mut found) = (LinePages::new(request, most), Vec::new());
+        let mut bytes = 0;
         while found.len() < most
             && let Some(page) = pages.next(&self.store).await?
         {
             self.output.note_gaps(page.gaps);
+            let values = page.lines.iter().flat_map(|line| line.document.values());
+            bytes += values.map(|value| value.to_string().len()).sum::<usize>();
             found.extend(page.lines);
+            if bytes > MOST_BYTES {
+                self.output.note_gaps([format!(
+                    "only {} fit into memory; ask for a shorter time",
+                    count(found.len(), "line")
+                )]);
+                break;
+            }
         }
         found.truncate(most);
         Ok(found)
@@ -163,7 +188,8 @@ impl LineSearch<'_> {
             }
             self.begin().await?;
         }
-        self.output.say(&format!("following the lines that arrive {}", self.window()));
+        let window = if self.request.since.is_some() { self.window() } else { "from now on".to_owned() };
+        self.output.say(&format!("following the lines that arrive {window}"));
         let since = self.request.since.unwrap_or_default();
         let mut follower = LineFollower::new(self.request.query.clone(), since, MOST_REMEMBERED);
         let mut was_whole = true;
@@ -175,6 +201,7 @@ impl LineSearch<'_> {
             let problem = match follower.round(&self.store, take).await {
                 Ok(ControlFlow::Break(end)) => return end.map(drop),
                 Ok(ControlFlow::Continue(gaps)) => gaps.into_iter().next(),
+                Err(failure @ SearchFailure::Rejected(_)) => return Err(failure.into()),
                 Err(failure) => Some(failure.to_string()),
             };
             match &problem {

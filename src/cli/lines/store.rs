@@ -99,6 +99,8 @@ pub(super) struct StoredField {
     pub(super) is_countable: bool,
     /// The indices that don't have it.
     pub(super) lacking: Vec<String>,
+    /// A query for the lines that have its value, and not the field itself.
+    pub(super) missed: Option<String>,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -150,7 +152,7 @@ impl<'a> LineStore<'a> {
         let Some((asking, section, _, asked)) = writers.first().cloned() else {
             return Err(CliError::with_help(
                 "no role of this platform stores lines that esplan can search",
-                "`esplan manual lines` names the roles; with modules of an earlier release, run `esplan modules update`",
+                "`esplan manual lines` names the roles; with modules of an earlier release, run `esplan lock --update-modules`",
             ));
         };
         let (mut stores, mut elsewhere) = (BTreeSet::new(), BTreeSet::new());
@@ -171,9 +173,13 @@ impl<'a> LineStore<'a> {
 
 impl FindLines for LineStore<'_> {
     async fn find(&self, request: &LineRequest) -> Result<FoundLines, SearchFailure> {
-        let mut request = json!(request);
-        request["stores"] = json!(self.stores);
-        let mut found: FoundLines = self.prober.requested(self.asking, &self.section.find, request).await?;
+        let mut asked = json!(request);
+        asked["stores"] = json!(self.stores);
+        let mut found: FoundLines = self.prober.requested(self.asking, &self.section.find, asked).await?;
+        // Only a total is asked before an index is known. It may have been closed since.
+        if !found.has_index && request.wants != WantedOfLines::Total {
+            found.gaps.push("no index is open".to_owned());
+        }
         found.mistake.take().map_or(Ok(found), |mistake| Err(SearchFailure::Rejected(mistake)))
     }
 }

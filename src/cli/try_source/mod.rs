@@ -57,7 +57,7 @@ struct SourceOwner<'a> {
 pub(crate) async fn try_source(common: &CommonFlags, flags: &TryFlags, terminal: &Terminal) -> Result<Exit, CliError> {
     let (platform, _) = load::declared(common, None).await?;
     let masker = Masker::of(&platform.secrets);
-    let printed = documents(common, flags, &platform).await.map_err(|error| error.masked(&masker))?;
+    let printed = documents(common, flags, &platform, terminal).await.map_err(|error| error.masked(&masker))?;
     let report: TryReport = serde_json::from_slice(&printed)
         .and_then(|report| serde_json::from_value(masker.masked_json(report)))
         .map_err(|error| CliError::new(format!("the module's program has printed no report: {error}")))?;
@@ -71,11 +71,16 @@ pub(crate) async fn try_source(common: &CommonFlags, flags: &TryFlags, terminal:
     Ok(Exit::Done)
 }
 
-async fn documents(common: &CommonFlags, flags: &TryFlags, platform: &Platform) -> Result<Vec<u8>, CliError> {
+async fn documents(
+    common: &CommonFlags,
+    flags: &TryFlags,
+    platform: &Platform,
+    terminal: &Terminal,
+) -> Result<Vec<u8>, CliError> {
     let owners = owners(flags, platform)?;
     let (owner, input) = match &flags.input {
         Some(path) => (owners[0], TriedInput::File(path)),
-        None => sample(common, &flags.source, platform, &owners).await?,
+        None => sample(common, &flags.source, platform, &owners, terminal).await?,
     };
     workshop::run(platform, owner.instance, &owner.section.run, &flags.source, input).await
 }
@@ -102,7 +107,7 @@ fn owners<'a>(flags: &TryFlags, platform: &'a Platform) -> Result<Vec<SourceOwne
         return Ok(owners);
     }
     let help = if known.is_empty() {
-        "declare one as `esplan manual try` shows; with modules of an earlier release, run `esplan modules update`"
+        "declare one as `esplan manual try` shows; with modules of an earlier release, run `esplan lock --update-modules`"
             .into()
     } else {
         format!("name one of: {}", Vec::from_iter(known).join(", "))
@@ -117,6 +122,7 @@ async fn sample<'a>(
     source: &str,
     platform: &Platform,
     owners: &[SourceOwner<'a>],
+    terminal: &Terminal,
 ) -> Result<(SourceOwner<'a>, TriedInput<'static>), CliError> {
     let prober = &planning::connect(common, platform)?.prober(platform);
     let requests = owners.iter().map(|&owner| async move {
@@ -127,7 +133,13 @@ async fn sample<'a>(
     while let Some((owner, answer)) = answers.next().await {
         match answer {
             Ok(Value::String(why)) => reasons.push(format!("{}: {}", owner.instance.id, printable(&why, MESSAGE))),
-            Ok(sample) => return Ok((owner, TriedInput::Sample(sample))),
+            Ok(sample) => {
+                for reason in reasons.iter_mut().take(MOST_NAMED) {
+                    Masker::of(&platform.secrets).mask(reason);
+                    terminal.complain(&format!("warning: {reason}\n"));
+                }
+                return Ok((owner, TriedInput::Sample(sample)));
+            }
             Err(failure) => reasons.push(failure.to_string()),
         }
     }

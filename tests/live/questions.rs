@@ -77,8 +77,12 @@ fn rows(lab: &Lab, arguments: &[&str]) -> Vec<Value> {
 
 #[track_caller]
 fn await_count(lab: &Lab, query: &str, count: usize) {
-    until(query, PATIENCE, || rows(lab, &[query]).len() >= count);
-    assert_eq!(rows(lab, &[query]).len(), count, "{query}");
+    let mut found = 0;
+    until(query, PATIENCE, || {
+        found = rows(lab, &[query]).len();
+        found >= count
+    });
+    assert_eq!(found, count, "{query}");
 }
 
 fn tried(lab: &Lab, source: &str) -> Value {
@@ -180,7 +184,8 @@ fn real_logs_answer_the_first_questions() {
     let errors = lab.esplan(&["lines", "level:ERROR (source:sql OR typed.appname:(sh OR disk))", "--count-by", "host"]);
     assert_eq!(errors.expect(0).stdout.split_whitespace().collect::<Vec<_>>(), ["3", "node1"]);
     await_count(&lab, "typed.appname:sh same", 2);
-    await_count(&lab, "typed.ms:>0", 1);
+    let durations = machines.inside("node1", "grep -c duration: /var/log/postgresql/*.log");
+    await_count(&lab, "typed.ms:>=0", durations.trim().parse().expect("a count"));
 
     let messages: String = (0..6).map(|partition| kafka_messages(&lab, partition)).collect();
     assert!(!messages.contains(SECRET) && !messages.contains("healthz"));

@@ -23,7 +23,7 @@ processors:
       - set(log.cache, log.attributes["fields"]) where log.attributes["fields"] != nil
 {%- if source.format == 'logfmt' %}
       - set(log.cache[""], log.body)
-      - {{ 'replace_pattern(log.cache[""], ' ~ logfmt_word | ottl_string ~ ', ' ~ '$1="$2$3"' | ottl_string ~ ')' }}
+      - {{ 'replace_pattern(log.cache[""], ' ~ logfmt_word | ottl_string ~ ', ' ~ '$1="$2$3$4" ' | ottl_string ~ ')' }}
       - set(log.cache, ParseKeyValue(log.cache[""]))
       - delete_key(log.cache, "")
 {%- endif %}

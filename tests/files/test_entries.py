@@ -39,6 +39,11 @@ class Entries(HostCase):
         data = b"10:00 a\n b\n10:01 c\n \x1b[1mnoi\x1b[0mse\n10:02 d"
         self.assert_documents(data, ["10:00 a\n b", "10:02 d"], entry=TIMED, drop=".*noise")
 
+    def test_drop_looks_at_each_line_of_an_entrys_beginning(self):
+        long = "10:01 " + "x" * 5000 + "\nnoise"
+        data = f"10:00 a\nnoise\nb\n{long}\n".encode()
+        self.assertEqual(read_in_parts(data, iter([9000]), entry=TIMED, drop="^noise$", longest=9000), [(16, long)])
+
     def test_the_parts_of_a_containers_line_are_joined(self):
         data = b"2026-1 stdout P a \n2026-1 stdout F b\n2026-1 stdout P c\n2026-1 stderr F d\nother\n"
         self.assert_documents(data, ["a b", "c", "d", "other"], wrapping="container")

@@ -114,7 +114,7 @@ fn queries_are_answered_or_explained(lab: &Lab) {
     says(lab, &["cart", "--until", "1h"], 0, "no line matches from");
     says(lab, &["--limit", "2"], 0, "the newest 2 of 5 lines");
     says(lab, &["(cart"], 1, "rejects the query");
-    assert!(lines(lab, &["-host:node1"]).stderr.contains("write NOT"));
+    says(lab, &["-host:node1"], 1, "write NOT");
     says(lab, &["levle:ERROR"], 1, "did you mean `level`?");
     says(lab, &["status:500"], 1, "did you mean `typed.status`?");
     says(lab, &["--count-by", "message"], 1, "can't be counted");

@@ -71,7 +71,7 @@ fn usual_lines_have_their_time_and_level() {
     let parser = Parser::new("parsing-usual");
     let inputs = [
         ("", "forms.log", 44),
-        ("", "more-forms.log", 7),
+        ("", "more-forms.log", 10),
         ("", "forms.json", 18),
         (r#"format="json""#, "forms.json", 18),
         (r#"format="json""#, "bom.json", 2),
@@ -151,7 +151,7 @@ fn formats_give_fields_and_other_lines_arrive_whole() {
         ),
         (
             "logfmt",
-            r#"msg="a b" flag why=can't key=7 ts=1798316130"#,
+            r#"msg="a b" flag j={"a":1} p=C:\ why=can't key=7 ts=1798316130"#,
             json!({"msg": "a b", "why": "can't", "key": "***", "ts": "1798316130"}),
         ),
         ("syslog", "2026-12-26T20:15:30Z a sh[7]: b", json!({"hostname": "a", "appname": "sh", "proc_id": "7"})),

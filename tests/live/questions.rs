@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use std::fs;
 use std::net::UdpSocket;
 use std::process::Command;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 const PATIENCE: Duration = Duration::from_mins(3);
 const SECRET: &str = "hunter2";
@@ -109,7 +109,7 @@ fn check_like_trial(lab: &Lab, source: &str, trial: &Value) {
 
 fn kafka_messages(lab: &Lab, partition: u8) -> String {
     let words = format!("tool kafka console-consumer --topic log-lines --partition {partition} --offset earliest");
-    lab.run("esapply", &words.split(' ').chain(["--timeout-ms", "6000"]).collect::<Vec<_>>()).stdout
+    lab.run("esapply", &words.split(' ').chain(["--timeout-ms", "6000"]).collect::<Vec<_>>()).expect(0).stdout
 }
 
 fn check_samples(lab: &Lab, machines: &Machines) {
@@ -178,6 +178,7 @@ fn real_logs_answer_the_first_questions() {
     for (source, trial) in &trials {
         check_like_trial(&lab, source, trial);
     }
+    let indexed = Instant::now();
     let failed = rows(&lab, &["typed.status:>=500", "--count-by", "path"]);
     assert_eq!(failed, [json!({"value": "/pay", "count": 2}), json!({"value": "/cart", "count": 1})]);
     // Only the last hour is searched, and New York is hours away from the host's zone.
@@ -194,10 +195,11 @@ fn real_logs_answer_the_first_questions() {
 
     check_samples(&lab, machines);
     check_journal_through_a_crash(&lab, machines);
-    // The dropped lines are minutes old by now, so the audit would have named them.
+    // The audit names missing lines a minute after their report.
     until("a whole account", PATIENCE, || {
         let status = lab.esplan(&["status"]);
-        status.code == 0
+        indexed.elapsed() > Duration::from_mins(2)
+            && status.code == 0
             && ["web", "system"].iter().all(|name| status.stdout.contains(&format!("source {name}: 1 file")))
     });
 }

@@ -1,4 +1,4 @@
-//! An operator's first questions, about logs that Debian's nginx, PostgreSQL and systemd write, and about `fixtures/lines`.
+//! An operator's first questions, about logs that Debian's nginx, Postgres and systemd write, and about `fixtures/lines`.
 
 use crate::flow_support::{VERSIONS, append, log_folder, provide_collector};
 use crate::lab::{Lab, until};
@@ -151,13 +151,7 @@ fn check_journal_through_a_crash(lab: &Lab, machines: &Machines) {
     until("entries that wait for Kafka", PATIENCE, || {
         machines.inside("node1", "cat /opt/es_cluster/data/shipper/handover/system/* || true").contains("\"text\"")
     });
-    assert!(
-        Command::new("kill")
-            .args(["-KILL", &lab.pid("shipper", "node1").to_string()])
-            .status()
-            .expect("kill")
-            .success()
-    );
+    machines.inside("node1", "kill -KILL $(grep -ow 'pid=[0-9]*' /opt/es_cluster/run/shipper.proc | cut -d= -f2)");
     lab.run("esapply", &["start", "kafka", "--yes"]).expect(0);
     await_count(lab, "typed.appname:counter", 3000);
 }

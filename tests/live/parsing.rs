@@ -71,7 +71,7 @@ fn usual_lines_have_their_time_and_level() {
     let parser = Parser::new("parsing-usual");
     let inputs = [
         ("", "forms.log", 44),
-        ("", "more-forms.log", 10),
+        ("", "more-forms.log", 11),
         ("", "forms.json", 18),
         (r#"format="json""#, "forms.json", 18),
         (r#"format="json""#, "bom.json", 2),
@@ -133,13 +133,16 @@ fn encodings_and_entries_of_several_lines() {
     let entries = ["tomcat.log", "logback.log", "java.log", "python.log"].map(sample).concat();
     let documents = parser.documents(r#"format="multiline""#, entries, 14);
     assert!(documents.iter().all(|document| document["level"].is_string()), "{documents:#?}");
+    let entries = "20261226-201530 first\nits second line\n20261226-201530 second\n";
+    let documents = parser.documents(r#"format="multiline" time-layout="%Y%m%d-%H%M%S""#, entries, 2);
+    assert_eq!(documents[0]["message"], "20261226-201530 first\nits second line");
 }
 
 #[test]
 #[ignore = "needs the Collector"]
 fn formats_give_fields_and_other_lines_arrive_whole() {
     let parser = Parser::new("parsing-formats");
-    let access = r#"shop:443 ::1 - ann [26/Dec/2026:21:15:30 +0100] "GET /a?key=7 HTTP/1.1" 503 12 "-" "c \"8\"""#;
+    let access = r#"shop:443 ::1 id ann [26/Dec/2026:21:15:30 +0100] "GET /a?key=7 HTTP/1.1" 503 12 "-" "c \"8\"""#;
     let formats = [
         (
             "access",
@@ -151,8 +154,8 @@ fn formats_give_fields_and_other_lines_arrive_whole() {
         ),
         (
             "logfmt",
-            r#"msg="a b" flag j={"a":1} p=C:\ why=can't key=7 ts=1798316130"#,
-            json!({"msg": "a b", "why": "can't", "key": "***", "ts": "1798316130"}),
+            r#"msg="a b=c", flag j={"a":1} p=C:\ why=can't key=7 ts=1798316130"#,
+            json!({"msg": "a b=c", "why": "can't", "key": "***", "ts": "1798316130"}),
         ),
         ("syslog", "2026-12-26T20:15:30Z a sh[7]: b", json!({"hostname": "a", "appname": "sh", "proc_id": "7"})),
     ];

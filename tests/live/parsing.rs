@@ -133,9 +133,9 @@ fn encodings_and_entries_of_several_lines() {
     let entries = ["tomcat.log", "logback.log", "java.log", "python.log"].map(sample).concat();
     let documents = parser.documents(r#"format="multiline""#, entries, 14);
     assert!(documents.iter().all(|document| document["level"].is_string()), "{documents:#?}");
-    let entries = "20261226-201530 first\nits second line\n20261226-201530 second\n";
+    let entries = "INFO\t20261226-201530 first\nits second line\n20261226-201530 second\n";
     let documents = parser.documents(r#"format="multiline" time-layout="%Y%m%d-%H%M%S""#, entries, 2);
-    assert_eq!(documents[0]["message"], "20261226-201530 first\nits second line");
+    assert_eq!(documents[0]["message"], "INFO\t20261226-201530 first\nits second line");
 }
 
 #[test]
@@ -154,7 +154,7 @@ fn formats_give_fields_and_other_lines_arrive_whole() {
         ),
         (
             "logfmt",
-            r#"msg="a b=c", flag j={"a":1} p=C:\ why=can't key=7 ts=1798316130"#,
+            r#"msg="a b=c", flag j={"a":1} q="{"a":1}" p=C:\ why=can't key=7 ts=1798316130"#,
             json!({"msg": "a b=c", "why": "can't", "key": "***", "ts": "1798316130"}),
         ),
         ("syslog", "2026-12-26T20:15:30Z a sh[7]: b", json!({"hostname": "a", "appname": "sh", "proc_id": "7"})),

@@ -12,14 +12,10 @@ use es_cluster::plan::{PlanInput, PlanOptions, plan};
 use std::collections::BTreeSet;
 
 /// The files that have been mended since the release in a way that needs a restart, with their modules.
-const RESTARTED_FOR: [&str; 6] = [
-    "alertmanager: launch",
-    "alertmanager: start.sh",
-    "indexer: index.yaml",
-    "kafka: launch",
-    "shipper: index.yaml",
-    "zookeeper: launch",
-];
+const RESTARTED_FOR: [&str; 4] =
+    ["alertmanager: launch", "alertmanager: start.sh", "kafka: launch", "zookeeper: launch"];
+/// Most files of these modules have changed since the release, and so have their commands.
+const REWRITTEN_MODULES: [&str; 2] = ["indexer", "shipper"];
 
 /// The cluster file of a module's case.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
@@ -97,6 +93,10 @@ fn an_update_restarts_only_the_services_whose_files_have_changed() {
             platform.unwrap_or_else(|mistakes| panic!("{}\n{mistakes}", declaration.text))
         };
         causes.extend(causes_of_stops(&rendered_with(&pinned), &rendered_with(&SHIPPED)));
+    }
+    for module in REWRITTEN_MODULES {
+        assert!(causes.contains(&format!("{module}: launch")), "{module}: {causes:?}");
+        causes.retain(|cause| !cause.starts_with(&format!("{module}: ")));
     }
     assert_eq!(causes.iter().collect::<Vec<_>>(), RESTARTED_FOR);
 }

@@ -52,19 +52,27 @@ def lasting_parts(cursor: str) -> List[str]:
     return cursor.partition(";b=")[2].split(";")
 
 
+def boot_id() -> str:
+    with open("/proc/sys/kernel/random/boot_id") as file:
+        return file.read().strip().replace("-", "")
+
+
+def is_of_this_boot(cursor: Optional[str]) -> bool:
+    return lasting_parts(cursor or "")[0] == boot_id()
+
+
 class Journalctl:
-    def __init__(self, beginning: str) -> None:
-        self.errors = nameless_file()
-        self.process = subprocess.Popen(
-            command("--follow", "--no-tail", beginning), 0, stdout=subprocess.PIPE, stderr=self.errors
-        )
+    def __init__(self, beginning: str, follows: bool) -> None:
+        self.errors, self.follows = nameless_file(), follows
+        options = ["--follow", "--no-tail", beginning] if follows else [beginning]
+        self.process = subprocess.Popen(command(*options), 0, stdout=subprocess.PIPE, stderr=self.errors)
         assert self.process.stdout
         self.output: IO[bytes] = self.process.stdout
         os.set_blocking(self.output.fileno(), False)
         self.buffer = bytearray()
 
     def take_lines(self) -> bytes:
-        """Whole lines, if there are any. Raises `OSError` after the last one."""
+        """Whole lines, if there are any. After the last one it raises `EOFError`, or for a failure `OSError`."""
         data = None
         while len(self.buffer) < LARGEST_PART or b"\n" not in self.buffer:
             # A pipe holds little, so journalctl gets the time to fill it again.
@@ -75,6 +83,8 @@ class Journalctl:
             self.buffer += data
         length = self.buffer.rfind(b"\n") + 1
         if data == b"" and not length:
+            if not self.follows and self.process.wait() == 0:
+                raise EOFError
             cause = os.pread(self.errors.fileno(), 300, 0).decode(errors="replace").strip()
             raise OSError(f"journalctl has ended: {cause or 'without a message'}")
         lines = bytes(self.buffer[:length])
@@ -120,6 +130,9 @@ class Journal:
                 self.error = None
             elif now >= self.next_start:
                 self.start(now)
+        except EOFError:
+            self.error = None
+            self.stop()
         except (OSError, ValueError, KeyError) as error:
             self.error = str(error)
             self.stop()
@@ -135,7 +148,9 @@ class Journal:
             raise OSError("this host has no journal")
         oldest = 0 if self.source.ignore_older is None else max(time.time() - self.source.ignore_older / 1000, 0)
         self.expected = self.position.cursor
-        self.journalctl = Journalctl(f"--cursor={self.expected}" if self.expected else f"--since=@{int(oldest)}")
+        beginning = f"--cursor={self.expected}" if self.expected else f"--since=@{int(oldest)}"
+        # From systemd 250 on, --follow skips earlier boots, so it waits until their entries have been delivered.
+        self.journalctl = Journalctl(beginning, follows=is_of_this_boot(self.expected))
 
     def stop(self) -> None:
         if self.journalctl:

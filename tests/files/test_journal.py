@@ -6,32 +6,39 @@ from unittest import mock
 from host import REWRITTEN, HostCase
 
 
-def cursor(number):
-    return f"s=1;i={number};b=1;m={number}"
+def boot_of(number):
+    """Each hundred entries are of one boot."""
+    return str(number // 100)
 
 
 class JournalctlStandIn:
-    """Like the real one, it begins with the next entry if that of the cursor is gone."""
+    """Like the real one, it begins with the next entry if that of the cursor is gone, and follows only the current boot."""
 
-    def __init__(self, numbers, beginning):
-        self.numbers = numbers
+    def __init__(self, host, beginning, follows):
+        self.host, self.follows = host, follows
         self.next = int(beginning.rpartition("=")[2]) if beginning.startswith("--cursor") else 0
 
     def take_lines(self):
-        new = [number for number in self.numbers if number >= self.next]
-        self.next = self.numbers[-1] + 1
-        entries = ({"__CURSOR": cursor(n), "__REALTIME_TIMESTAMP": "1", "MESSAGE": str(n)} for n in new)
-        return "".join(json.dumps(entry) + "\n" for entry in entries).encode()
+        new = [n for n in self.host.numbers if n >= self.next and (not self.follows or boot_of(n) == self.host.boot)]
+        if not new and not self.follows:
+            raise EOFError
+        self.next = self.host.numbers[-1] + 1
+        return "".join(json.dumps(self.entry(number)) + "\n" for number in new).encode()
+
+    def entry(self, number):
+        cursor = f"s={self.host.series};i={number};b={boot_of(number)};m={number}"
+        return {"__CURSOR": cursor, "__REALTIME_TIMESTAMP": "1", "MESSAGE": str(number)}
 
     def end(self):
-        self.numbers = None
+        self.host = None
 
 
 class Cursor(HostCase):
     def setUp(self):
         super().setUp()
-        self.numbers = [1, 2]
-        self.enterContext(mock.patch("journal.Journalctl", lambda at: JournalctlStandIn(self.numbers, at)))
+        self.numbers, self.boot, self.series = [1, 2], "0", "a"
+        self.enterContext(mock.patch("journal.Journalctl", lambda at, follows: JournalctlStandIn(self, at, follows)))
+        self.enterContext(mock.patch("journal.boot_id", lambda: self.boot))
         self.write("system.journal", "")
         self.start_journal()
 
@@ -49,6 +56,26 @@ class Cursor(HostCase):
         self.start_journal()
         self.run_for(25)
         self.assertEqual((self.sent(), sum(self.told("documents")), self.told("doubt")), ([1, 2, 3], 3, []))
+
+    def test_the_last_entries_before_a_boot_are_sent_after_it(self):
+        self.run_for(3)
+        self.stop()
+        self.numbers += [3, 100]
+        self.boot = "1"
+        self.start_journal()
+        self.run_for(15)
+        self.numbers.append(101)
+        self.run_for(15)
+        self.assertEqual((self.sent(), self.told("doubt")), ([1, 2, 3, 100, 101], []))
+        self.assertEqual(len({json.loads(line)["entry.id"] for line in self.lines}), 5)
+
+    def test_an_entry_is_known_again_after_its_move_from_memory_to_disk(self):
+        self.run_for(3)
+        self.stop()
+        self.series = "b"
+        self.start_journal()
+        self.run_for(25)
+        self.assertEqual((self.sent(), self.told("doubt")), ([1, 2], []))
 
     def test_entries_that_are_deleted_during_an_outage_are_reported(self):
         self.run_for(30, delivers=False)

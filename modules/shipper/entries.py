@@ -57,13 +57,22 @@ class EntryFormat:
         if self.begins and self.guesses:
             yield from guessed_starts(text, self.begins)
         elif self.begins:
-            yield from (found.start() for found in self.begins.finditer(text))
+            starts = {found.start() for found in self.begins.finditer(text)}
+            yield from sorted(starts.union(starts_without_colours(text, self.begins) if "\x1b" in text else ()))
 
     def count(self, text: bytes) -> int:
         lines = text.split(b"\n")
         if max(map(len, lines)) > self.longest:
             lines = [line[at : at + self.longest] for line in lines for at in range(0, len(line), self.longest)]
         return sum(1 for line in lines if line.rstrip(BLANKS))
+
+
+def starts_without_colours(text: str, begins: Pattern[str]) -> Iterator[int]:
+    place = 0
+    for line in text.split("\n"):
+        if begins.match(DECORATION.sub("", line)):
+            yield place
+        place += len(line) + 1
 
 
 def guessed_starts(text: str, timed: Pattern[str]) -> Iterator[int]:

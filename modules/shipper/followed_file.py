@@ -9,9 +9,9 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import IO, NamedTuple, Optional
 
-from entries import EntryFormat
 from handover import Handover, Origin
 from log_files import inode_of, shown
+from source import Source
 
 # A file is recognised by this many bytes at its beginning, and as many before the end that it had.
 SAMPLE = 4096
@@ -187,14 +187,17 @@ class FollowedFile:
         self.buffer += data
         return True
 
-    def hand_over(self, folder: str, form: EntryFormat, now: float) -> None:
+    def hand_over(self, source: Source, now: float) -> None:
         """One part at a time, so that the lines of a file stay in order."""
-        is_final = not self.file or (not self.unread and now - self.changed >= form.patience)
+        has_paused = not self.unread and now - self.changed >= source.format.patience
+        # A mask may match neither half of a line. In UTF-16 a line end has a NUL.
+        would_split_mask = source.is_masked and not self.buffer.rstrip(b"\0").endswith(b"\n")
+        is_final = not self.file or (has_paused and not would_split_mask)
         record = self.record
-        cut = form.cut(self.buffer, is_final, record.delivered)
+        cut = source.format.cut(self.buffer, is_final, record.delivered)
         if cut.length:
             origin = Origin(record.id, shown(record.path), record.delivered, record.salt or "")
-            self.part = Part(Handover(folder, origin, cut.text), cut.length, cut.documents, now)
+            self.part = Part(Handover(source.folder, origin, cut.text), cut.length, cut.documents, now)
             self.buffer = self.buffer[cut.length :]
 
     def note_delivery(self) -> bool:

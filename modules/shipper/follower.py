@@ -189,7 +189,7 @@ class Follower:
             if record.salt is None:
                 record.salt = self.new_salt(followed)
             try:
-                followed.hand_over(source.folder, source.format, now)
+                followed.hand_over(source, now)
                 followed.error = None
             except OSError as error:
                 followed.error = f"{source.folder}: {error.strerror}"

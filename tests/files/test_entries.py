@@ -54,6 +54,17 @@ class Entries(HostCase):
         self.run_for(15)
         self.assertEqual((len(self.lines), self.told("documents")), (3, [3]))
 
+    def test_a_masked_line_is_not_sent_in_halves(self):
+        self.start(entry=TIMED, is_masked=True)
+        self.write("app.log", "10:00 a\n10:01 password=hu")
+        self.run_for(100)
+        self.write("app.log", "nter2\n")
+        self.run_for(5)
+        self.assertEqual(self.lines, ["10:00 a", "10:01 password=hunter2"])
+
+    def test_a_beginning_is_found_behind_a_colour(self):
+        self.assert_documents(b"10:00 a\n\x1b[32m10:01 b\nc\n", ["10:00 a", "\x1b[32m10:01 b\nc"], entry=TIMED)
+
     def test_a_file_without_known_times_is_not_one_entry(self):
         self.start(entry=TIMED, guesses_entries=True)
         self.write("app.log", "a\njava.io.IOException: b\n\tat c\nd\n10:00 banner\n" + numbered("line", 150))

@@ -115,6 +115,10 @@ fn queries_are_answered_or_explained(lab: &Lab) {
     says(lab, &["--limit", "2"], 0, "the newest 2 of 5 lines");
     says(lab, &["(cart"], 1, "rejects the query");
     says(lab, &["-host:node1"], 1, "write NOT");
+    says(lab, &["cart OR pay source:web"], 1, "add brackets");
+    says(lab, &["(cart OR pay) source:web"], 0, "3 lines since");
+    says(lab, &["pay OR (NOT typed.status:>=500)"], 0, "3 lines since");
+    says(lab, &["typed.status", ">=", "500"], 1, "write 'typed.status:>=500'");
     says(lab, &["levle:ERROR"], 1, "did you mean `level`?");
     says(lab, &["status:500"], 1, "did you mean `typed.status`?");
     says(lab, &["--count-by", "message"], 1, "can't be counted");
@@ -169,14 +173,22 @@ fn each_line_is_followed_once_through_a_restart(lab: &Lab) {
 fn a_partial_answer_is_no_success(lab: &Lab) {
     lab.run("esapply", &["stop", "opensearch@node1", "--yes", "--why", "a test"]).expect(0);
     says(lab, &["cart"], 0, "2 lines since");
-    let properties = json!({"@timestamp": {"type": "date"}});
+    let properties =
+        json!({"@timestamp": {"type": "date"}, "message": {"type": "text"}, "typed.path": {"type": "long"}});
     put(lab, "/lines-old", &json!({"mappings": {"dynamic": false, "properties": properties}}));
-    put(lab, "/lines-old/_doc/1?refresh=true", &json!({"@timestamp": hours_ago(5)}));
+    put(lab, "/lines-old/_doc/1?refresh=true", &json!({"@timestamp": hours_ago(5), "typed": {"path": 7}}));
+    says(lab, &["(cart"], 1, "rejects the query");
+    says(lab, &["(cart", "--follow"], 1, "rejects the query");
+    assert!(!lines(lab, &["cart"]).expect(0).stderr.contains("warning"));
+    says(lab, &["cart", "--since", "1d"], 0, "`message` has no parts of names in 1 line");
+    says(lab, &["typed.path:7", "--since", "1d"], 3, "`typed.path` has an earlier type in 1 line");
     says(lab, &["typed.status:500"], 0, "1 line since");
     says(lab, &["typed.status:500", "--since", "1d"], 3, "`typed.status` is missing in lines-old, with 1 line");
     let nowhere = json!({"settings": {"routing.allocation.require._name": "nowhere"}});
     put(lab, "/lines-lost?wait_for_active_shards=0", &nowhere);
     assert_eq!(says(lab, &["cart"], 3, "shards did not answer").lines().count(), 2);
+    lab.edit("app.log\"", "app.log\" format=\"access\"");
+    says(lab, &["typed.status:500"], 3, "`typed.status` does not cover 60");
     lab.edit("field \"path\"", "index \"other\"");
     says(lab, &[], 3, "there is no open index other-*");
 }

@@ -38,12 +38,16 @@ fn a_role_limits_its_account(lab: &Lab) {
     assert_eq!(client(lab, "app:guessed").status("GET", "/"), 401);
 }
 
-fn a_reader_sees_dashboards_and_changes_none(lab: &Lab) {
+fn a_reader_sees_dashboards_and_lines_and_changes_none(lab: &Lab) {
     let index = json!({ "aliases": { ".kibana": {} }, "settings": { "number_of_replicas": 0 } });
     assert_eq!(client(lab, OPS).send("PUT", "/.kibana_1", Some(&index)).0, 200);
     let reader = client(lab, &format!("reader:{CLIENT_PASSWORD}"));
     assert_eq!(reader.status("GET", "/.kibana/_search"), 200);
     assert_eq!(reader.status("DELETE", "/.kibana/_doc/1"), 403);
+    let index = json!({ "settings": { "number_of_replicas": 0 } });
+    assert_eq!(client(lab, OPS).send("PUT", "/lines-1", Some(&index)).0, 200);
+    assert_eq!(reader.status("GET", "/lines-1/_search"), 200);
+    assert_eq!(reader.status("DELETE", "/lines-1/_doc/1"), 403);
 }
 
 /// The stand-in for Beats has no TLS, so the test sends their requests.
@@ -119,7 +123,7 @@ fn accounts_follow_the_file_without_a_restart() {
     let mut printed = lab.esapply(&all_but_the_beat).expect(0).text();
     let node = lab.pid("opensearch", "node1");
     a_role_limits_its_account(&lab);
-    a_reader_sees_dashboards_and_changes_none(&lab);
+    a_reader_sees_dashboards_and_lines_and_changes_none(&lab);
     a_beat_may_load_its_template_and_write(&lab);
     the_clients_do_their_work_and_no_other(&lab);
 

@@ -3,6 +3,7 @@
 mod fields;
 mod follow;
 mod output;
+mod query;
 mod search;
 mod store;
 #[cfg(test)]
@@ -18,6 +19,7 @@ use crate::host::Masker;
 use clap::Args;
 use clap::builder::RangedU64ValueParser;
 use output::LineOutput;
+use query::QueryOutline;
 use search::LineSearch;
 use std::time::{SystemTime, UNIX_EPOCH};
 use store::{LineRequest, LineStore};
@@ -30,7 +32,7 @@ const FOLLOWED_AGE: i64 = 60_000;
 #[derive(Debug, Args)]
 #[command(after_help = super::examples::LINES)]
 pub struct LinesFlags {
-    /// Words that a line must all have, `'"a phrase"'`, FIELD:VALUE, OR, NOT and brackets. Without it: all lines.
+    /// Words that a line must all have, `'"a phrase"'`, FIELD:VALUE, NOT, and `'(a OR b)'`. Without it: all lines.
     #[arg(value_name = "QUERY")]
     pub query: Vec<String>,
     /// Begin this long ago or at this time, e.g. 10m, 2d, 2026-01-31T18:00:00Z. By default 1h before the end, and 1m with
@@ -80,8 +82,10 @@ fn request_of(flags: &LinesFlags) -> Result<LineRequest, CliError> {
     if flags.until.is_some() && since >= end {
         return Err(CliError::with_help("--since is not before --until", "write them as in --since 2h --until 1h"));
     }
+    let query = flags.query.join(" ");
+    QueryOutline::of(&query).check()?;
     Ok(LineRequest {
-        query: Some(flags.query.join(" ")).filter(|query| !query.trim().is_empty()),
+        query: Some(query).filter(|query| !query.trim().is_empty()),
         since: Some(since),
         until: flags.until.map(millis),
         by_arrival: flags.follow,
@@ -102,7 +106,7 @@ async fn run(mut search: LineSearch<'_>, flags: &LinesFlags) -> Result<Exit, Cli
         let help = "the first line makes one; `esplan status` shows whether lines arrive";
         return Err(CliError::with_help(search.no_index(), help).exiting(Exit::Unobserved));
     } else if flags.count_by.is_some() {
-        search.counts(flags.limit).await?;
+        search.counts(flags.limit, found.total).await?;
     } else if let Some(each_side) = flags.around {
         search.around(each_side, found.total).await?;
     } else {

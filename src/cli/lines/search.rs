@@ -3,8 +3,10 @@
 use super::fields;
 use super::follow::LineFollower;
 use super::output::{LineOutput, print, time_of};
+use super::query::QueryOutline;
 use super::store::{
-    FindLines as _, FoundLines, LinePages, LineRequest, LineStore, SearchFailure, StoredLine, WantedOfLines,
+    FieldCaveat, FindLines as _, FoundLines, LinePages, LineRequest, LineStore, SearchFailure, StoredLine,
+    WantedOfLines,
 };
 use crate::cli::error::CliError;
 use crate::cli::exit::Exit;
@@ -43,7 +45,9 @@ impl LineSearch<'_> {
     }
 
     async fn check_fields(&mut self) -> Result<(), CliError> {
-        let names = fields::named_in(self.request.query.as_deref().unwrap_or_default());
+        let query = self.request.query.as_deref().unwrap_or_default();
+        let mut names = fields::named_in(query);
+        names.extend(QueryOutline::of(query).searches_text.then(|| "message".to_owned()));
         if names.is_empty() && self.request.field.is_none() {
             return Ok(());
         }
@@ -54,23 +58,29 @@ impl LineSearch<'_> {
             name.clone_from(&field.name);
             used.push(field);
         }
-        for field in used.iter().filter(|field| field.missed.is_some()) {
-            let FoundLines { total, gaps, .. } =
-                self.store.find(&LineRequest { query: field.missed.clone(), ..self.request.clone() }).await?;
-            self.output.note_gaps(gaps);
-            // They may be of a source that the query leaves out, so the answer need not be partial.
-            if total > 0 {
-                let (name, missed) = (&field.name, lines(total));
-                self.output
-                    .say(&format!("warning: `{name}` does not cover {missed} of this time, whose value has no type"));
+        used.sort_by_key(|field| &field.name);
+        used.dedup_by_key(|field| &field.name);
+        for field in used {
+            let says = format!("is missing in {}, with LINES of this time", named(&field.lacking));
+            let missing = FieldCaveat { query: None, indices: field.lacking.clone(), says, is_partial: true };
+            for caveat in field.caveats.iter().chain((!field.lacking.is_empty()).then_some(&missing)) {
+                self.report_caveat(&field.name, caveat).await?;
             }
         }
-        for field in used.into_iter().filter(|field| !field.lacking.is_empty()) {
-            let request = LineRequest { query: None, indices: field.lacking.clone(), ..self.request.clone() };
-            let FoundLines { total, gaps, .. } = self.store.find(&request).await?;
-            let (name, indices) = (&field.name, named(&field.lacking));
-            let gap = format!("the field `{name}` is missing in {indices}, with {} of this time", lines(total));
-            self.output.note_gaps(gaps.into_iter().chain((total > 0).then_some(gap)));
+        Ok(())
+    }
+
+    /// Says nothing unless it concerns lines of the searched time.
+    async fn report_caveat(&mut self, field: &str, caveat: &FieldCaveat) -> Result<(), CliError> {
+        let request =
+            LineRequest { query: caveat.query.clone(), indices: caveat.indices.clone(), ..self.request.clone() };
+        let FoundLines { total, gaps, .. } = self.store.find(&request).await?;
+        self.output.note_gaps(gaps);
+        let sentence = format!("`{field}` {}", caveat.says.replace("LINES", &lines(total)));
+        match total {
+            0 => {}
+            _ if caveat.is_partial => self.output.note_gaps([sentence]),
+            _ => self.output.say(&format!("warning: {sentence}")),
         }
         Ok(())
     }
@@ -84,7 +94,10 @@ impl LineSearch<'_> {
         self.request.until.map_or(format!("since {since}"), |until| format!("from {since} to {}", time_of(until)))
     }
 
-    fn say_none(&self) {
+    /// `total` is what an earlier request has counted, perhaps on another copy of the shards.
+    fn say_none(&mut self, total: u64) {
+        let contradiction = format!("the search service has counted {}, and then found none", lines(total));
+        self.output.note_gaps((total > 0).then_some(contradiction));
         let part = if self.output.exit() == Exit::Done { "" } else { " in the part that was searched" };
         self.output.say(&format!("no line matches {}{part}; --since goes further back", self.window()));
     }
@@ -116,7 +129,7 @@ impl LineSearch<'_> {
         let found = self.first(request, limit.saturating_add(1)).await?;
         print(found.iter().take(limit).rev().map(|line| self.output.line(line, None)))?;
         if found.is_empty() {
-            self.say_none();
+            self.say_none(total);
         } else if found.len() > limit {
             let all = lines(total.max(found.len() as u64));
             self.output.say(&format!("the newest {limit} of {all} {}; --limit shows more", self.window()));
@@ -128,7 +141,7 @@ impl LineSearch<'_> {
 
     pub(super) async fn around(&mut self, each_side: usize, total: u64) -> Result<(), CliError> {
         let Some(newest) = self.first(LineRequest { backwards: true, ..self.request.clone() }, 1).await?.pop() else {
-            self.say_none();
+            self.say_none(total);
             return Ok(());
         };
         let in_file = LineRequest { beside: Some(newest.document), ..LineRequest::default() };
@@ -158,13 +171,16 @@ impl LineSearch<'_> {
         Ok(())
     }
 
-    pub(super) async fn counts(&mut self, limit: usize) -> Result<(), CliError> {
+    pub(super) async fn counts(&mut self, limit: usize, total: u64) -> Result<(), CliError> {
         let request = LineRequest { wants: WantedOfLines::Counts, size: limit, ..self.request.clone() };
         let found = self.store.find(&request).await?;
         self.output.note_gaps(found.gaps);
+        let counted = found.counts.iter().map(|row| row.count).chain([found.others, found.without]);
+        let uncounted = counted.fold(found.total, u64::saturating_sub);
+        self.output.note_gaps((uncounted > 0).then(|| format!("the counts leave out {}", lines(uncounted))));
         print(self.output.counts(&found.counts))?;
         if found.total == 0 {
-            self.say_none();
+            self.say_none(total);
             return Ok(());
         }
         let mut parts = vec![format!("{} {}", lines(found.total), self.window())];

@@ -99,8 +99,20 @@ pub(super) struct StoredField {
     pub(super) is_countable: bool,
     /// The indices that don't have it.
     pub(super) lacking: Vec<String>,
-    /// A query for the lines that have its value, and not the field itself.
-    pub(super) missed: Option<String>,
+    #[serde(default)]
+    pub(super) caveats: Vec<FieldCaveat>,
+}
+
+/// Lines in which a field does not work as usual.
+#[derive(Debug, Deserialize)]
+pub(super) struct FieldCaveat {
+    pub(super) query: Option<String>,
+    /// All if it is empty.
+    pub(super) indices: Vec<String>,
+    /// The sentence after the field's name. `LINES` stands for their number.
+    pub(super) says: String,
+    /// With such lines the answer is partial. Otherwise they get a warning.
+    pub(super) is_partial: bool,
 }
 
 #[derive(Debug, thiserror::Error)]

@@ -1,0 +1,135 @@
+//! Queries that are valid in Lucene's syntax, and don't mean what their writer expects.
+
+use crate::cli::error::CliError;
+use crate::inventory::visible;
+use regex_lite::Regex;
+use std::sync::LazyLock;
+
+/// An escaped character, a phrase, a regular expression or a range: the signs in them are no operators.
+static LITERAL: LazyLock<Regex> =
+    LazyLock::new(|| pattern(r#"(?s)\\.|"(?:\\.|[^"\\])*"?|/(?:\\.|[^/\\])*/?|[\[{][^\]}]*[\]}]?"#));
+static COLON: LazyLock<Regex> = LazyLock::new(|| pattern(r"\s*:\s*"));
+static COMPARISON: LazyLock<Regex> = LazyLock::new(|| pattern(r"(?:^|[\s(])([a-z@][\w.]*)\s*([<>]=?)\s*(\d[^\s)]*)"));
+
+#[expect(clippy::expect_used, reason = "the patterns are constants, and the tests use each")]
+fn pattern(text: &str) -> Regex {
+    Regex::new(text).expect("a valid pattern")
+}
+
+/// The part of a query between two brackets, or all of it.
+#[derive(Default)]
+struct ClauseGroup {
+    /// Its words are values of a named field.
+    is_of_field: bool,
+    clauses: usize,
+    ors: usize,
+    has_and_or_not: bool,
+}
+
+impl ClauseGroup {
+    /// Two clauses without an operator are joined by AND.
+    const fn mixes_or(&self) -> bool {
+        self.ors > 0 && (self.has_and_or_not || self.clauses > self.ors + 1)
+    }
+}
+
+/// The structure of a query, as far as it can be read. The store judges its syntax.
+#[derive(Default)]
+pub(super) struct QueryOutline {
+    /// It has words without a field, which are searched in the text of lines.
+    pub(super) searches_text: bool,
+    /// Lucene has no precedence: beside a clause that is required, those of an OR select nothing.
+    mixes_or: bool,
+    /// `status >= 500` searches for two words. This is the comparison that was meant.
+    meant_comparison: Option<String>,
+}
+
+impl QueryOutline {
+    pub(super) fn of(query: &str) -> Self {
+        let without_literals = LITERAL.replace_all(query, "_");
+        let plain = COLON.replace_all(&without_literals, ":");
+        let meant_comparison = COMPARISON.captures(&plain).map(|part| format!("{}:{}{}", &part[1], &part[2], &part[3]));
+        let mut outline = Self { meant_comparison, ..Self::default() };
+        let (mut group, mut outer_groups) = (ClauseGroup::default(), Vec::new());
+        let mut follows_field = false;
+        for word in plain.replace('(', " ( ").replace(')', " ) ").split_whitespace() {
+            group.has_and_or_not |= word.starts_with(['+', '-', '!']) || matches!(word, "AND" | "&&" | "NOT");
+            match word {
+                "OR" | "||" => group.ors += 1,
+                "AND" | "&&" | "NOT" | "+" | "-" | "!" => {}
+                "(" => {
+                    group.clauses += 1;
+                    let inner =
+                        ClauseGroup { is_of_field: group.is_of_field || follows_field, ..ClauseGroup::default() };
+                    outer_groups.push(std::mem::replace(&mut group, inner));
+                }
+                ")" => {
+                    outline.mixes_or |= group.mixes_or();
+                    group = outer_groups.pop().unwrap_or_default();
+                }
+                // The field of a bracket, or its weight.
+                _ if word.ends_with(':') || word.starts_with('^') => {}
+                _ => {
+                    group.clauses += 1;
+                    outline.searches_text |= !group.is_of_field && !word.contains(':');
+                }
+            }
+            follows_field = word.ends_with(':');
+        }
+        outline.mixes_or |= group.mixes_or();
+        outline
+    }
+
+    pub(super) fn check(&self) -> Result<(), CliError> {
+        if let Some(meant) = &self.meant_comparison {
+            let help = format!("write '{meant}', or put the text into double quotes to search for its words");
+            return Err(CliError::with_help("a comparison needs a colon after its field", visible(&help)));
+        }
+        if self.mixes_or {
+            return Err(CliError::with_help(
+                "the query has OR beside AND, NOT or a further term, where the search service would ignore the OR",
+                "add brackets, as in '(timeout OR refused) source:app' or 'timeout OR (NOT source:app)'",
+            ));
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::QueryOutline;
+
+    fn is_refused(query: &str) -> bool {
+        QueryOutline::of(query).check().is_err()
+    }
+
+    #[test]
+    fn or_beside_another_operator_needs_brackets() {
+        for query in ["a OR b c", "a b || c", "a OR b AND c", "a OR NOT b", "-a OR b", "x:(a OR b c)", "a OR b x:(c)"] {
+            assert!(is_refused(query), "{query}");
+        }
+        let clear = ["a OR b OR c", "(a OR b) c", "x:(a OR b) NOT c", "x:(a b)^2 OR y : c", "a OR (NOT b)", "a or b c"];
+        let literal = [r#""a OR b" c"#, r#"a OR "b \" c""#, "x:[1 TO 2] OR /a b/", r"a\ b OR c-d"];
+        for query in clear.into_iter().chain(literal) {
+            assert!(!is_refused(query), "{query}");
+        }
+    }
+
+    #[test]
+    fn a_comparison_needs_its_colon() {
+        for query in ["typed.status>=500", "a (typed.status >= 500)"] {
+            assert_eq!(QueryOutline::of(query).meant_comparison.as_deref(), Some("typed.status:>=500"));
+        }
+        for query in ["x:>=500", "x: >5", "x:(>=500 AND <600)", "x:(>1 <5)", "List<String>", r#""a > 5""#] {
+            assert!(!is_refused(query), "{query}");
+        }
+    }
+
+    #[test]
+    fn only_words_without_a_field_search_the_text() {
+        for (query, expected) in [("a", true), (r#"x:a ("b: c")"#, true), ("x:(a OR (b)) NOT y:c", false), ("", false)]
+        {
+            assert_eq!(QueryOutline::of(query).searches_text, expected, "{query}");
+        }
+    }
+}

@@ -41,12 +41,23 @@ processors:
       - set(log.attributes["fields"], log.cache) where Len(log.cache) > 0
 {%- endif %}
     # JSON that is not sent with its fields still has a time and a level.
+{%- set may_hide_json = source.pattern and source.format not in ['json', 'container'] %}
+{%- if may_hide_json %}
+    - conditions: {{ ['log.attributes["fields"] != nil and ' ~ is_new ~ ' and HasPrefix(log.body, "{")'] }}
+      statements:
+      - set(log.attributes["fields.sent"], log.attributes["fields"])
+      - merge_maps(log.attributes["fields"], ParseJSON(log.body), "insert")
+      - set(log.attributes["fields.unsent"], true)
+{%- endif %}
     - conditions: {{ ['log.attributes["fields"] == nil and ' ~ is_new ~ ' and HasPrefix(log.body, "{")'] }}
       statements:
       - set(log.attributes["fields"], ParseJSON(log.body))
       - set(log.attributes["fields.unsent"], true)
     # The field with the time.
-    - conditions: {{ ['log.attributes["fields"] != nil and ' ~ time_text ~ ' == nil and ' ~ lacks_time] }}
+{#- After a time of the line's own, `time=` is something else, such as a duration. #}
+{%- set is_usual_logfmt = source.format == 'logfmt' and not (source.time_key or source.pattern) %}
+{%- set has_no_earlier_time = ' and not ' ~ matches('log.body', '^[^={]*\\d:\\d\\d:\\d\\d') if is_usual_logfmt else '' %}
+    - conditions: {{ ['log.attributes["fields"] != nil and ' ~ time_text ~ ' == nil and ' ~ lacks_time ~ has_no_earlier_time] }}
       statements:
 {%- if not source.time_key %}
       - >-
@@ -139,6 +150,10 @@ processors:
       statements:
       - delete_key(log.attributes, "fields") where log.attributes["fields.unsent"] != nil
       - delete_key(log.attributes, "fields.unsent")
+{%- if may_hide_json %}
+      - set(log.attributes["fields"], log.attributes["fields.sent"]) where log.attributes["fields.sent"] != nil
+      - delete_key(log.attributes, "fields.sent")
+{%- endif %}
       - delete_key(log.attributes, "time.text")
 {%- if source.wrapping %}
     # The fields of the journal or of a container's runtime.

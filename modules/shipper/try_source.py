@@ -44,7 +44,11 @@ class TriedFile:
         from source import format_of
 
         followed = json.loads(Path("follow.json").read_bytes())["sources"]
-        cut = format_of(next(one for one in followed if one["id"] == self.source["id"])).cut(self.data, True, 0)
+        try:
+            form = format_of(next(one for one in followed if one["id"] == self.source["id"]))
+        except re.error as error:
+            sys.exit(f"the expression {error.pattern!r} is wrong: {error.msg}\n\nhelp: correct `drop` or `begins`")
+        cut = form.cut(self.data, True, 0)
         self.dropped, self.expected = cut.dropped, cut.documents
         return header(Origin(os.path.basename(path), path, 0)) + cut.text
 

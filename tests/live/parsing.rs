@@ -71,7 +71,7 @@ fn usual_lines_have_their_time_and_level() {
     let parser = Parser::new("parsing-usual");
     let inputs = [
         ("", "forms.log", 44),
-        ("", "more-forms.log", 11),
+        ("", "more-forms.log", 19),
         ("", "forms.json", 18),
         (r#"format="json""#, "forms.json", 18),
         (r#"format="json""#, "bom.json", 2),
@@ -110,11 +110,21 @@ fn a_doubtful_time_or_level_is_read_only_as_declared() {
             r#"{"a": {"at": 1798316130}, "how": "err", "level": "x"}"#,
         ),
         (r#"pattern="^%{WORD:level};%{NOTSPACE:time}""#, "e;2026-12-26T20:15:30Z"),
+        (r#"format="logfmt""#, "2026-12-26 20:15:30 ERROR slow query time=1234567890"),
     ];
     for (properties, line) in declared {
         let document = &parser.documents(properties, line, 1)[0];
         assert_eq!((second(document), document["level"].as_str()), (Some(WRITTEN), Some("ERROR")), "{document}");
     }
+    let json = r#"{"time": "2026-12-26T20:15:30Z", "level": "error", "msg": "took 3ms"}"#;
+    let document = &parser.documents(r#"pattern="took %{INT:ms}ms""#, json, 1)[0];
+    assert_eq!((second(document), document["level"].as_str()), (Some(WRITTEN), Some("ERROR")), "{document}");
+    assert_eq!(document["fields"], json!({"ms": "3"}));
+    for document in parser.documents("", "2026-12-26 08:15:30 pm-01 a\n2026-12-26 08:15:30 pm.max_children\n", 2) {
+        assert_eq!(second(&document), Some("2026-12-26T08:15:30"), "{document}");
+    }
+    let without_seconds = &parser.documents(r#"time-layout="%m/%d/%Y %H:%M""#, "12/26/2026 08:15:30 PM", 1)[0];
+    assert_eq!(second(without_seconds), Some("2026-12-26T20:15:00"));
     let more_than_declared = "12/26/2026 08:15:30 PM\n12/26/2026 21:15:30 +0100\n12/26/2026 21:15:30 CET\n";
     for document in parser.documents(r#"time-layout="%m/%d/%Y %H:%M:%S""#, more_than_declared, 3) {
         assert_eq!(second(&document), Some(WRITTEN), "{document}");
@@ -133,6 +143,10 @@ fn encodings_and_entries_of_several_lines() {
     let entries = ["tomcat.log", "logback.log", "java.log", "python.log"].map(sample).concat();
     let documents = parser.documents(r#"format="multiline""#, entries, 14);
     assert!(documents.iter().all(|document| document["level"].is_string()), "{documents:#?}");
+    let indented =
+        " INFO 2026-12-26 20:15:30 a\n WARN 2026-12-26 20:15:30 b\n  2026-12-26T20:15:30Z ERROR c\n    at d\n";
+    let documents = parser.documents(r#"format="multiline""#, indented, 3);
+    assert!(documents.iter().all(|document| second(document) == Some(WRITTEN)), "{documents:#?}");
     let entries = "INFO\t20261226-201530 first\nits second line\n20261226-201530 second\n";
     let documents = parser.documents(r#"format="multiline" time-layout="%Y%m%d-%H%M%S""#, entries, 2);
     assert_eq!(documents[0]["message"], "INFO\t20261226-201530 first\nits second line");

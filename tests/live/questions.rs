@@ -132,6 +132,7 @@ fn check_samples(lab: &Lab, machines: &Machines) {
     for (query, count) in [
         ("source:traces (req-8 OR java.lang.Nope OR 192.0.2.70)", 0),
         ("source:traces level:error", 2),
+        ("source:traces level:erro", 2),
         ("source:requests typed.status:>=500", 3),
         (r#"typed.http.status:>=500 fields:"user.id=99""#, 3),
         (r#"source:docker (fields:"status=503" OR ValueError OR Order)"#, 3),
@@ -164,6 +165,8 @@ fn real_logs_answer_the_first_questions() {
     provide_collector(&lab);
     lab.esplan(&["lock"]).expect(0);
     install_packages(&lab, machines);
+    machines.inside("node1", "logger before the boot; journalctl --sync");
+    machines.make("reboot", "node1");
     machines.inside("node1", ACTIVITY);
     let trials = ["web", "sql", "system"].map(|source| (source, tried(&lab, source)));
     assert_eq!([&trials[0].1["counts"]["dropped"], &trials[0].1["counts"]["documents"]], [2, 4]);
@@ -179,6 +182,7 @@ fn real_logs_answer_the_first_questions() {
     let errors = lab.esplan(&["lines", "level:ERROR (source:sql OR typed.appname:(sh OR disk))", "--count-by", "host"]);
     assert_eq!(errors.expect(0).stdout.split_whitespace().collect::<Vec<_>>(), ["3", "node1"]);
     await_count(&lab, "typed.appname:sh same", 2);
+    await_count(&lab, "\"before the boot\"", 1);
     let durations = machines.inside("node1", "grep -c duration: /var/log/postgresql/*.log");
     await_count(&lab, "typed.ms:>=0", durations.trim().parse().expect("a count"));
 

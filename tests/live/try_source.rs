@@ -64,7 +64,11 @@ fn lines_are_parsed_before_anything_is_applied() {
     let hints = lab.esplan(&["try", "shop", "latin"]).expect(0).stderr;
     assert!(hints.contains("encoding=") && hints.contains("time-layout="), "{hints}");
 
-    lab.edit(" drop=\"healthz\"", "; follow #false");
+    lab.edit("drop=\"healthz\"", "drop=\"a{2}{3}\"");
+    let wrong = lab.esplan(&["try", "shop", "given"]);
+    assert!(wrong.code != 0 && wrong.stderr.contains("correct `drop`"), "{}", wrong.stderr);
+
+    lab.edit(" drop=\"a{2}{3}\"", "; follow #false");
     let unfollowed = report(&lab, &["given"]);
     assert_eq!([&unfollowed["documents"][0], &unfollowed["documents"][2]], [&first, &second]);
     assert!(!lab.prefix("app1").exists(), "the host was changed");

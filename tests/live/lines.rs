@@ -117,6 +117,7 @@ fn queries_are_answered_or_explained(lab: &Lab) {
     says(lab, &["-host:node1"], 1, "write NOT");
     says(lab, &["cart OR pay source:web"], 1, "add brackets");
     says(lab, &["(cart OR pay) source:web"], 0, "3 lines since");
+    says(lab, &["cart OR pay NOT typed.status:503"], 0, "2 lines since");
     says(lab, &["pay OR (NOT typed.status:>=500)"], 0, "3 lines since");
     says(lab, &["typed.status", ">=", "500"], 1, "write 'typed.status:>=500'");
     says(lab, &["levle:ERROR"], 1, "did you mean `level`?");
@@ -180,7 +181,8 @@ fn a_partial_answer_is_no_success(lab: &Lab) {
     says(lab, &["(cart"], 1, "rejects the query");
     says(lab, &["(cart", "--follow"], 1, "rejects the query");
     assert!(!lines(lab, &["cart"]).expect(0).stderr.contains("warning"));
-    says(lab, &["cart", "--since", "1d"], 0, "`message` has no parts of names in 1 line");
+    says(lab, &["cart", "--since", "1d"], 0, "`message` is not split at dots in 1 line");
+    assert_eq!(says(lab, &[r#"typed.path:"/pay""#, "--since", "1d"], 3, "did not answer").lines().count(), 1);
     says(lab, &["typed.path:7", "--since", "1d"], 3, "`typed.path` has an earlier type in 1 line");
     says(lab, &["typed.status:500"], 0, "1 line since");
     says(lab, &["typed.status:500", "--since", "1d"], 3, "`typed.status` is missing in lines-old, with 1 line");

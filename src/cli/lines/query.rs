@@ -21,15 +21,27 @@ fn pattern(text: &str) -> Regex {
 struct ClauseGroup {
     /// Its words are values of a named field.
     is_of_field: bool,
+    /// Those without NOT.
     clauses: usize,
     ors: usize,
-    has_and_or_not: bool,
+    has_not: bool,
+    /// It has an AND, or a NOT that does not follow all alternatives.
+    has_other_operator: bool,
 }
 
 impl ClauseGroup {
+    const fn add_clause(&mut self, is_negated: bool) {
+        if is_negated {
+            self.has_not = true;
+            self.has_other_operator |= self.clauses <= self.ors;
+        } else {
+            self.clauses += 1;
+        }
+    }
+
     /// Two clauses without an operator are joined by AND.
     const fn mixes_or(&self) -> bool {
-        self.ors > 0 && (self.has_and_or_not || self.clauses > self.ors + 1)
+        self.ors > 0 && (self.has_other_operator || self.clauses > self.ors + 1)
     }
 }
 
@@ -51,14 +63,19 @@ impl QueryOutline {
         let meant_comparison = COMPARISON.captures(&plain).map(|part| format!("{}:{}{}", &part[1], &part[2], &part[3]));
         let mut outline = Self { meant_comparison, ..Self::default() };
         let (mut group, mut outer_groups) = (ClauseGroup::default(), Vec::new());
-        let mut follows_field = false;
+        let (mut follows_field, mut follows_not) = (false, false);
         for word in plain.replace('(', " ( ").replace(')', " ) ").split_whitespace() {
-            group.has_and_or_not |= word.starts_with(['+', '-', '!']) || matches!(word, "AND" | "&&" | "NOT");
+            let is_not = matches!(word, "NOT" | "-" | "!");
+            let is_negated = follows_not || word.starts_with(['-', '!']);
+            group.has_other_operator |= word.starts_with('+') || matches!(word, "AND" | "&&");
             match word {
-                "OR" | "||" => group.ors += 1,
+                "OR" | "||" => {
+                    group.ors += 1;
+                    group.has_other_operator |= group.has_not;
+                }
                 "AND" | "&&" | "NOT" | "+" | "-" | "!" => {}
                 "(" => {
-                    group.clauses += 1;
+                    group.add_clause(is_negated);
                     let inner =
                         ClauseGroup { is_of_field: group.is_of_field || follows_field, ..ClauseGroup::default() };
                     outer_groups.push(std::mem::replace(&mut group, inner));
@@ -70,11 +87,12 @@ impl QueryOutline {
                 // The field of a bracket, or its weight.
                 _ if word.ends_with(':') || word.starts_with('^') => {}
                 _ => {
-                    group.clauses += 1;
+                    group.add_clause(is_negated);
                     outline.searches_text |= !group.is_of_field && !word.contains(':');
                 }
             }
             follows_field = word.ends_with(':');
+            follows_not = is_not || (is_negated && follows_field);
         }
         outline.mixes_or |= group.mixes_or();
         outline
@@ -87,7 +105,7 @@ impl QueryOutline {
         }
         if self.mixes_or {
             return Err(CliError::with_help(
-                "the query has OR beside AND, NOT or a further term, where the search service would ignore the OR",
+                "the query is ambiguous: it has OR beside AND, NOT or a further term",
                 "add brackets, as in '(timeout OR refused) source:app' or 'timeout OR (NOT source:app)'",
             ));
         }
@@ -105,12 +123,23 @@ mod tests {
 
     #[test]
     fn or_beside_another_operator_needs_brackets() {
-        for query in ["a OR b c", "a b || c", "a OR b AND c", "a OR NOT b", "-a OR b", "x:(a OR b c)", "a OR b x:(c)"] {
+        for query in [
+            "a OR b c",
+            "a b || c",
+            "a OR b AND c",
+            "a OR NOT b",
+            "-a OR b",
+            "x:(a OR b c)",
+            "a OR b x:(c)",
+            "a OR NOT b c",
+            "a -b OR c",
+        ] {
             assert!(is_refused(query), "{query}");
         }
         let clear = ["a OR b OR c", "(a OR b) c", "x:(a OR b) NOT c", "x:(a b)^2 OR y : c", "a OR (NOT b)", "a or b c"];
+        let with_not = ["a OR b NOT c", "a OR b -c NOT x:(d OR e)", "a OR b -x:(c) !(d)"];
         let literal = [r#""a OR b" c"#, r#"a OR "b \" c""#, "x:[1 TO 2] OR /a b/", r"a\ b OR c-d"];
-        for query in clear.into_iter().chain(literal) {
+        for query in clear.into_iter().chain(with_not).chain(literal) {
             assert!(!is_refused(query), "{query}");
         }
     }

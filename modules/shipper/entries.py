@@ -67,6 +67,11 @@ class EntryFormat:
         return sum(1 for line in lines if line.rstrip(BLANKS))
 
 
+def ends_inside_line(data: bytes) -> bool:
+    """A writer may reset its colour after the line end, and in UTF-16 a line end has a NUL."""
+    return bool(DECORATION.sub("", data.rpartition(b"\n")[2].decode("latin1")).strip("\0 \t\r"))
+
+
 def starts_without_colours(text: str, begins: Pattern[str]) -> Iterator[int]:
     place = 0
     for line in text.split("\n"):
@@ -76,11 +81,15 @@ def starts_without_colours(text: str, begins: Pattern[str]) -> Iterator[int]:
 
 
 def guessed_starts(text: str, timed: Pattern[str]) -> Iterator[int]:
+    """An indented time begins an entry only in a file whose own times are not at the margin."""
     place = room = 0
+    has_time_at_margin = False
     for line in text.split("\n"):
         plain = DECORATION.sub("", line) if "\x1b" in line or not place else line
         if timed.match(plain):
-            room = MOST_WITHOUT_TIME
+            room, has_time_at_margin = MOST_WITHOUT_TIME, True
+            yield place
+        elif not has_time_at_margin and timed.match(plain.lstrip(" ")):
             yield place
         elif not CONTINUATION.match(plain):
             if room:

@@ -9,6 +9,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import IO, NamedTuple, Optional
 
+from entries import ends_inside_line
 from handover import Handover, Origin
 from log_files import inode_of, shown
 from source import Source
@@ -190,10 +191,10 @@ class FollowedFile:
     def hand_over(self, source: Source, now: float) -> None:
         """One part at a time, so that the lines of a file stay in order."""
         has_paused = not self.unread and now - self.changed >= source.format.patience
-        # A mask may match neither half of a line. In UTF-16 a line end has a NUL.
-        would_split_mask = source.is_masked and not self.buffer.rstrip(b"\0").endswith(b"\n")
-        is_final = not self.file or (has_paused and not would_split_mask)
         record = self.record
+        # A mask may match neither half of a line. But the rest of a line in a rotated file may never come.
+        awaits_line_ends = source.is_masked and self.unmatched_since is None and record.rotated_at is None
+        is_final = not self.file or (has_paused and not (awaits_line_ends and ends_inside_line(self.buffer)))
         cut = source.format.cut(self.buffer, is_final, record.delivered)
         if cut.length:
             origin = Origin(record.id, shown(record.path), record.delivered, record.salt or "")

@@ -105,6 +105,8 @@ class Journal:
         self.source, self.position = source, position
         self.journalctl: Optional[Journalctl] = None
         self.next_start = 0.0
+        # Where it begins without a cursor, in seconds since 1970.
+        self.oldest = 0 if source.ignore_older is None else max(int(time.time() - source.ignore_older / 1000), 0)
         # The cursor of the entry with which a new journalctl must begin, and of the last entry in `part`.
         self.expected: Optional[str] = None
         self.offered: Optional[str] = None
@@ -146,10 +148,9 @@ class Journal:
             raise OSError("the shipper's user needs the group systemd-journal")
         if not matches.files:
             raise OSError("this host has no journal")
-        oldest = 0 if self.source.ignore_older is None else max(time.time() - self.source.ignore_older / 1000, 0)
         self.expected = self.position.cursor
-        beginning = f"--cursor={self.expected}" if self.expected else f"--since=@{int(oldest)}"
-        # From systemd 250 on, --follow skips earlier boots, so it waits until their entries have been delivered.
+        beginning = f"--cursor={self.expected}" if self.expected else f"--since=@{self.oldest}"
+        # From systemd 250 on, --follow skips earlier boots. So their entries are read without that option.
         self.journalctl = Journalctl(beginning, follows=is_of_this_boot(self.expected))
 
     def stop(self) -> None:

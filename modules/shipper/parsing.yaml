@@ -54,10 +54,7 @@ processors:
       - set(log.attributes["fields"], ParseJSON(log.body))
       - set(log.attributes["fields.unsent"], true)
     # The field with the time.
-{#- After a time of the line's own, `time=` is something else, such as a duration. #}
-{%- set is_usual_logfmt = source.format == 'logfmt' and not (source.time_key or source.pattern) %}
-{%- set has_no_earlier_time = ' and not ' ~ matches('log.body', '^[^={]*\\d:\\d\\d:\\d\\d') if is_usual_logfmt else '' %}
-    - conditions: {{ ['log.attributes["fields"] != nil and ' ~ time_text ~ ' == nil and ' ~ lacks_time ~ has_no_earlier_time] }}
+    - conditions: {{ ['log.attributes["fields"] != nil and ' ~ time_text ~ ' == nil and ' ~ lacks_time] }}
       statements:
 {%- if not source.time_key %}
       - >-
@@ -68,6 +65,10 @@ processors:
 {%- for way in (ways_to(source.time_key) if source.time_key else usual_time_keys) | reverse %}
       - {{ 'set(' ~ time_text ~ ', String(' ~ field_at(way) ~ ')) where ' ~ has_field(way) ~ ' and ' ~ matches(field_at(way), like_time) }}
 {%- endfor %}
+{%- if source.format == 'logfmt' and not source.time_key %}
+      {#- After a time of the line's own, a number in `time=` is something else, such as a duration. #}
+      - {{ 'delete_key(log.attributes, "time.text") where ' ~ matches(time_text, '^[\\d.]+$') ~ ' and ' ~ matches('log.body', '^[^={]*\\d:\\d\\d:\\d\\d') }}
+{%- endif %}
 {%- if source.format != 'access' or source.pattern %}
     # The field with the level.
     - conditions: {{ ['log.attributes["fields"] != nil and ' ~ is_new] }}
@@ -92,7 +93,7 @@ processors:
     # Other times, first in parts.
     - conditions: {{ [lacks_time] }}
       statements:
-      - {{ 'set(log.attributes["time.parts"], ExtractPatterns(' ~ time_or_line ~ ', ' ~ (source.time ~ after_clock) | ottl_string ~ '))' }}
+      - {{ 'set(log.attributes["time.parts"], ExtractPatterns(' ~ time_or_line ~ ', ' ~ ('^ *' ~ source.time[1:] ~ after_clock) | ottl_string ~ '))' }}
       - delete_key(log.attributes, "time.parts") where Len(log.attributes["time.parts"]) == 0
     - conditions: ['log.attributes["time.parts"] != nil']
       statements:

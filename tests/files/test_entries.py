@@ -5,6 +5,7 @@ import random
 
 from host import REWRITTEN, HostCase, numbered
 from source import format_of
+from entries import ends_inside_line
 
 TIMED = r"^\d\d:\d\d"
 
@@ -61,6 +62,20 @@ class Entries(HostCase):
         self.write("app.log", "nter2\n")
         self.run_for(5)
         self.assertEqual(self.lines, ["10:00 a", "10:01 password=hunter2"])
+
+    def test_the_last_half_of_a_rotated_file_is_sent_in_spite_of_a_mask(self):
+        self.start(is_masked=True)
+        self.write("app.log", "a\nkilled in mid li")
+        self.run_for(5)
+        (self.logs / "app.log").rename(self.logs / "app.log.1")
+        self.write("app.log", "b\n")
+        self.run_for(100)
+        self.assertCountEqual(self.lines, ["a", "killed in mid li", "b"])
+
+    def test_a_colour_or_half_a_line_end_is_no_half_line(self):
+        for data in (b"a\n\x1b[0m", "a\n".encode("utf-16le")):
+            self.assertFalse(ends_inside_line(data))
+        self.assertTrue(ends_inside_line("a\nb".encode("utf-16le")))
 
     def test_a_beginning_is_found_behind_a_colour(self):
         self.assert_documents(b"10:00 a\n\x1b[32m10:01 b\nc\n", ["10:00 a", "\x1b[32m10:01 b\nc"], entry=TIMED)

@@ -1,9 +1,11 @@
 """The journal's cursor, with a stand-in for journalctl. The group `questions` has the real one."""
 
 import json
+import unittest
 from unittest import mock
 
 from host import REWRITTEN, HostCase
+from journal import Journalctl
 
 
 def boot_of(number):
@@ -12,7 +14,7 @@ def boot_of(number):
 
 
 class JournalctlStandIn:
-    """Like the real one, it begins with the next entry if that of the cursor is gone, and follows only the current boot."""
+    """Like the real one, it begins with the next entry if that of the cursor is gone, and follows only this boot."""
 
     def __init__(self, host, beginning, follows):
         self.host, self.follows = host, follows
@@ -31,6 +33,21 @@ class JournalctlStandIn:
 
     def end(self):
         self.host = None
+
+
+class Process(unittest.TestCase):
+    def printed_options(self, follows, end):
+        with mock.patch("journal.command", lambda *options: ["sh", "-c", 'echo "$*"', "sh", *options]):
+            journalctl = Journalctl("--since=@0", follows)
+        self.addCleanup(journalctl.end)
+        journalctl.process.wait()
+        printed = journalctl.take_lines()
+        self.assertRaises(end, journalctl.take_lines)
+        return printed
+
+    def test_only_a_journalctl_that_follows_must_not_end(self):
+        self.assertEqual(self.printed_options(False, EOFError), b"--since=@0\n")
+        self.assertIn(b"--follow", self.printed_options(True, OSError))
 
 
 class Cursor(HostCase):

@@ -111,6 +111,7 @@ fn a_doubtful_time_or_level_is_read_only_as_declared() {
         ),
         (r#"pattern="^%{WORD:level};%{NOTSPACE:time}""#, "e;2026-12-26T20:15:30Z"),
         (r#"format="logfmt""#, "2026-12-26 20:15:30 ERROR slow query time=1234567890"),
+        (r#"format="logfmt""#, r#"Dec 26 21:15:30 web1 dockerd[7]: time="2026-12-26T21:15:30+01:00" level=error"#),
     ];
     for (properties, line) in declared {
         let document = &parser.documents(properties, line, 1)[0];
@@ -143,9 +144,9 @@ fn encodings_and_entries_of_several_lines() {
     let entries = ["tomcat.log", "logback.log", "java.log", "python.log"].map(sample).concat();
     let documents = parser.documents(r#"format="multiline""#, entries, 14);
     assert!(documents.iter().all(|document| document["level"].is_string()), "{documents:#?}");
-    let indented =
-        " INFO 2026-12-26 20:15:30 a\n WARN 2026-12-26 20:15:30 b\n  2026-12-26T20:15:30Z ERROR c\n    at d\n";
-    let documents = parser.documents(r#"format="multiline""#, indented, 3);
+    let indented = "  2026-12-26T20:15:30Z INFO a\n  2026-12-26T20:15:30Z ERROR b\n    at c\n\
+         2026-12-26 20:15:30 INFO history:\n  2026-12-20 10:00:00 queued\n WARN 2026-12-26 20:15:30 d\n";
+    let documents = parser.documents(r#"format="multiline""#, indented, 4);
     assert!(documents.iter().all(|document| second(document) == Some(WRITTEN)), "{documents:#?}");
     let entries = "INFO\t20261226-201530 first\nits second line\n20261226-201530 second\n";
     let documents = parser.documents(r#"format="multiline" time-layout="%Y%m%d-%H%M%S""#, entries, 2);

@@ -8,7 +8,7 @@ from collections import defaultdict
 from contextlib import suppress
 from typing import IO, Dict, Iterator, List, NamedTuple, Optional, Tuple
 
-from followed_file import SAMPLE, FollowedFile, Record, digest_of, open_regular, size_of, unread_loss
+from followed_file import REOPENS_WITHIN, SAMPLE, FollowedFile, Record, digest_of, open_regular, size_of, unread_loss
 from log_files import COMPRESSED, Inode, inode_of, stamp_of
 from rotation import Neighbours, earlier_paths, family_of, folders_around, is_unlistable
 from source import STAMP_PRECISION, Source
@@ -19,8 +19,6 @@ COPY_AGE = 30
 LONGEST_COPYING = 300
 # Seconds without a change after which a file is unlikely to get further lines.
 ACTIVE_FOR = 24 * 3600
-# Seconds after a rotation in which a program opens its new log.
-REOPENS_WITHIN = 60
 
 
 class Match(NamedTuple):

@@ -81,7 +81,7 @@ def starts_without_colours(text: str, begins: Pattern[str]) -> Iterator[int]:
 
 
 def guessed_starts(text: str, timed: Pattern[str]) -> Iterator[int]:
-    """An indented time begins an entry only in a file whose own times are not at the margin."""
+    """An indented time begins an entry unless it follows an entry whose time is at the margin."""
     place = room = 0
     has_time_at_margin = False
     for line in text.split("\n"):
@@ -89,8 +89,12 @@ def guessed_starts(text: str, timed: Pattern[str]) -> Iterator[int]:
         if timed.match(plain):
             room, has_time_at_margin = MOST_WITHOUT_TIME, True
             yield place
-        elif not has_time_at_margin and timed.match(plain.lstrip(" ")):
-            yield place
+        elif plain.startswith(" ") and timed.match(plain.lstrip(" ")):
+            if has_time_at_margin and room:
+                room -= 1
+            else:
+                room, has_time_at_margin = MOST_WITHOUT_TIME, False
+                yield place
         elif not CONTINUATION.match(plain):
             if room:
                 room -= 1

@@ -16,6 +16,8 @@ from source import Source
 
 # A file is recognised by this many bytes at its beginning, and as many before the end that it had.
 SAMPLE = 4096
+# Seconds after a rotation in which a program opens its new log.
+REOPENS_WITHIN = 60
 
 
 @dataclass
@@ -100,6 +102,7 @@ class FollowedFile:
         self.changed = 0.0
         self.waiting_since: Optional[float] = None
         self.unmatched_since: Optional[float] = None
+        self.renamed_since: Optional[float] = None
         # Why it can't be read at the moment.
         self.error: Optional[str] = None
 
@@ -192,8 +195,10 @@ class FollowedFile:
         """One part at a time, so that the lines of a file stay in order."""
         has_paused = not self.unread and now - self.changed >= source.format.patience
         record = self.record
-        # A mask may match neither half of a line. But the rest of a line in a rotated file may never come.
-        awaits_line_ends = source.is_masked and self.unmatched_since is None and record.rotated_at is None
+        is_renamed = self.unmatched_since is not None or record.rotated_at is not None
+        self.renamed_since = (self.renamed_since or now) if is_renamed else None
+        # A mask may match neither half of a line. The rest can't come once the writer has opened its next file.
+        awaits_line_ends = source.is_masked and now - (self.renamed_since or now) < REOPENS_WITHIN
         is_final = not self.file or (has_paused and not (awaits_line_ends and ends_inside_line(self.buffer)))
         cut = source.format.cut(self.buffer, is_final, record.delivered)
         if cut.length:

@@ -72,6 +72,22 @@ class Entries(HostCase):
         self.run_for(100)
         self.assertCountEqual(self.lines, ["a", "killed in mid li", "b"])
 
+    def test_a_masked_line_waits_for_the_rest_that_its_writer_flushes_at_a_rotation(self):
+        self.start(is_masked=True)
+        self.write("app.log", "password=hun")
+        self.run_for(120)
+        (self.logs / "app.log").rename(self.logs / "app.log.1")
+        self.run_for(10)
+        self.write("app.log.1", "ter2\n")
+        self.run_for(10)
+        self.assertEqual(self.lines, ["password=hunter2"])
+
+    def test_indented_times_begin_entries_unless_they_go_on_with_one_at_the_margin(self):
+        self.start(entry=TIMED, guesses_entries=True)
+        self.write("app.log", "  10:00 a\nSELECT b\n10:01 c\n" + numbered("  10:02", 102))
+        self.run_for(5)
+        self.assertEqual([line.count("\x1e") for line in self.lines], [1, 100, 0, 0])
+
     def test_a_colour_or_half_a_line_end_is_no_half_line(self):
         for data in (b"a\n\x1b[0m", "a\n".encode("utf-16le")):
             self.assertFalse(ends_inside_line(data))

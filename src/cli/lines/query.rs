@@ -64,8 +64,8 @@ impl QueryOutline {
         let mut outline = Self { meant_comparison, ..Self::default() };
         let (mut group, mut outer_groups) = (ClauseGroup::default(), Vec::new());
         let (mut follows_field, mut follows_not) = (false, false);
-        for word in plain.replace('(', " ( ").replace(')', " ) ").split_whitespace() {
-            let is_not = matches!(word, "NOT" | "-" | "!");
+        let spaced = plain.replace("-(", " NOT (").replace("!(", " NOT (").replace('(', " ( ").replace(')', " ) ");
+        for word in spaced.split_whitespace() {
             let is_negated = follows_not || word.starts_with(['-', '!']);
             group.has_other_operator |= word.starts_with('+') || matches!(word, "AND" | "&&");
             match word {
@@ -73,6 +73,7 @@ impl QueryOutline {
                     group.ors += 1;
                     group.has_other_operator |= group.has_not;
                 }
+                // Before a blank, a sign is no operator.
                 "AND" | "&&" | "NOT" | "+" | "-" | "!" => {}
                 "(" => {
                     group.add_clause(is_negated);
@@ -92,7 +93,7 @@ impl QueryOutline {
                 }
             }
             follows_field = word.ends_with(':');
-            follows_not = is_not || (is_negated && follows_field);
+            follows_not = word == "NOT" || (is_negated && follows_field);
         }
         outline.mixes_or |= group.mixes_or();
         outline
@@ -133,6 +134,8 @@ mod tests {
             "a OR b x:(c)",
             "a OR NOT b c",
             "a -b OR c",
+            "a OR b - c",
+            "a OR -(b)",
         ] {
             assert!(is_refused(query), "{query}");
         }

@@ -66,8 +66,8 @@ processors:
       - {{ 'set(' ~ time_text ~ ', String(' ~ field_at(way) ~ ')) where ' ~ has_field(way) ~ ' and ' ~ matches(field_at(way), like_time) }}
 {%- endfor %}
 {%- if source.format == 'logfmt' and not source.time_key %}
-      {#- After a time of the line's own, a `time=` without a date is something else, such as a duration. #}
-      - {{ 'delete_key(log.attributes, "time.text") where ' ~ time_text ~ ' == ' ~ field_at(['time']) ~ ' and '
+      {#- After a time of the line's own, a value without a date is something else, such as a duration. `ts` is more exact. #}
+      - {{ 'delete_key(log.attributes, "time.text") where ' ~ time_text ~ ' != ' ~ field_at(['ts']) ~ ' and '
            ~ matches(time_text, '^[\\d.:]+[a-z]*$') ~ ' and ' ~ matches('log.body', '^[^={]*\\d:\\d\\d:\\d\\d') }}
 {%- endif %}
 {%- if source.format != 'access' or source.pattern %}

@@ -110,7 +110,7 @@ fn a_doubtful_time_or_level_is_read_only_as_declared() {
             r#"{"a": {"at": 1798316130}, "how": "err", "level": "x"}"#,
         ),
         (r#"pattern="^%{WORD:level};%{NOTSPACE:time}""#, "e;2026-12-26T20:15:30Z"),
-        (r#"format="logfmt""#, "2026-12-26 20:15:30 ERROR slow query time=1234567890"),
+        (r#"format="logfmt""#, "2026-12-26 20:15:30 ERROR slow query time=1234567890 t=1234567891"),
         (r#"format="logfmt""#, "2026-12-26 20:15:30 ERROR slow query time=00:00:05"),
         (r#"format="logfmt""#, "Dec 26 21:15:30 web1 app[7]: ts=1798316130.123 level=error"),
         (r#"format="logfmt""#, r#"Dec 26 21:15:30 web1 dockerd[7]: time="2026-12-26T21:15:30+01:00" level=error"#),

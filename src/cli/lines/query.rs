@@ -73,8 +73,9 @@ impl QueryOutline {
                     group.ors += 1;
                     group.has_other_operator |= group.has_not;
                 }
-                // Before a blank, a sign is no operator.
-                "AND" | "&&" | "NOT" | "+" | "-" | "!" => {}
+                "AND" | "&&" | "NOT" => {}
+                // Before a blank, a sign is a term without words.
+                "+" | "-" | "!" => group.add_clause(false),
                 "(" => {
                     group.add_clause(is_negated);
                     let inner =
@@ -135,6 +136,7 @@ mod tests {
             "a OR NOT b c",
             "a -b OR c",
             "a OR b - c",
+            "a OR - b",
             "a OR -(b)",
         ] {
             assert!(is_refused(query), "{query}");

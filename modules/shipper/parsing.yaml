@@ -63,13 +63,12 @@ processors:
 {%- endif %}
 {%- set like_time = layout_pattern(source.time_layout) if source.time_layout else ':\\d\\d:\\d\\d|^\\d{10}' %}
 {%- for way in (ways_to(source.time_key) if source.time_key else usual_time_keys) | reverse %}
-      - {{ 'set(' ~ time_text ~ ', String(' ~ field_at(way) ~ ')) where ' ~ has_field(way) ~ ' and ' ~ matches(field_at(way), like_time) }}
+      {#- After a time of the line's own, a `time=` or `t=` without a date is often a duration. #}
+{%- set may_be_duration = source.format == 'logfmt' and not source.time_key and way in [['time'], ['t']] %}
+{%- set is_duration = matches(field_at(way), '^[\\d.,:]+\\pL*$') ~ ' and ' ~ matches('log.body', '^[^={]*\\d:\\d\\d:\\d\\d') %}
+      - {{ 'set(' ~ time_text ~ ', String(' ~ field_at(way) ~ ')) where ' ~ has_field(way) ~ ' and ' ~ matches(field_at(way), like_time)
+           ~ (' and not (' ~ is_duration ~ ')' if may_be_duration else '') }}
 {%- endfor %}
-{%- if source.format == 'logfmt' and not source.time_key %}
-      {#- After a time of the line's own, a value without a date is something else, such as a duration. `ts` is more exact. #}
-      - {{ 'delete_key(log.attributes, "time.text") where ' ~ time_text ~ ' != ' ~ field_at(['ts']) ~ ' and '
-           ~ matches(time_text, '^[\\d.:]+[a-z]*$') ~ ' and ' ~ matches('log.body', '^[^={]*\\d:\\d\\d:\\d\\d') }}
-{%- endif %}
 {%- if source.format != 'access' or source.pattern %}
     # The field with the level.
     - conditions: {{ ['log.attributes["fields"] != nil and ' ~ is_new] }}

@@ -5,9 +5,9 @@ use crate::inventory::visible;
 use regex_lite::Regex;
 use std::sync::LazyLock;
 
-/// An escaped character, a phrase, a regular expression or a range: the signs in them are no operators.
-static LITERAL: LazyLock<Regex> =
-    LazyLock::new(|| pattern(r#"(?s)\\.|"(?:\\.|[^"\\])*"?|/(?:\\.|[^/\\])*/?|[\[{][^\]}]*[\]}]?"#));
+static ESCAPED_CHARACTER: LazyLock<Regex> = LazyLock::new(|| pattern(r"(?s)\\."));
+/// A phrase, a regular expression or a range, with its sign. It is one term, even if it touches the next, as in `/api/orders`.
+static LITERAL: LazyLock<Regex> = LazyLock::new(|| pattern(r#"(\B[-+!])?(?:"[^"]*"?|/[^/]*/?|[\[{][^\]}]*[\]}]?)"#));
 static COLON: LazyLock<Regex> = LazyLock::new(|| pattern(r"\s*:\s*"));
 static COMPARISON: LazyLock<Regex> = LazyLock::new(|| pattern(r"(?:^|[\s(])([a-z@][\w.]*)\s*([<>]=?)\s*(\d[^\s)]*)"));
 
@@ -58,7 +58,8 @@ pub(super) struct QueryOutline {
 
 impl QueryOutline {
     pub(super) fn of(query: &str) -> Self {
-        let without_literals = LITERAL.replace_all(query, "_");
+        let without_escapes = ESCAPED_CHARACTER.replace_all(query, "_");
+        let without_literals = LITERAL.replace_all(&without_escapes, " ${1}_ ");
         let plain = COLON.replace_all(&without_literals, ":");
         let meant_comparison = COMPARISON.captures(&plain).map(|part| format!("{}:{}{}", &part[1], &part[2], &part[3]));
         let mut outline = Self { meant_comparison, ..Self::default() };
@@ -86,8 +87,8 @@ impl QueryOutline {
                     outline.mixes_or |= group.mixes_or();
                     group = outer_groups.pop().unwrap_or_default();
                 }
-                // The field of a bracket, or its weight.
-                _ if word.ends_with(':') || word.starts_with('^') => {}
+                // The field of a bracket, a weight, or the distance of a phrase's words.
+                _ if word.ends_with(':') || word.starts_with(['^', '~']) => {}
                 _ => {
                     group.add_clause(is_negated);
                     outline.searches_text |= !group.is_of_field && !word.contains(':');
@@ -138,13 +139,19 @@ mod tests {
             "a OR b - c",
             "a OR - b",
             "a OR -(b)",
+            r#"a OR -"b""#,
+            r#"a OR "b"c"#,
+            r#"a OR b-"c""#,
+            "a OR /api/orders",
+            "a OR api/v1/orders",
         ] {
             assert!(is_refused(query), "{query}");
         }
         let clear = ["a OR b OR c", "(a OR b) c", "x:(a OR b) NOT c", "x:(a b)^2 OR y : c", "a OR (NOT b)", "a or b c"];
         let with_not = ["a OR b NOT c", "a OR b -c NOT x:(d OR e)", "a OR b -x:(c) !(d)"];
         let literal = [r#""a OR b" c"#, r#"a OR "b \" c""#, "x:[1 TO 2] OR /a b/", r"a\ b OR c-d"];
-        for query in clear.into_iter().chain(with_not).chain(literal) {
+        let touching = [r#"a OR x:"b c"~2^3"#, r#"a OR b -"c" -x:"d""#, r#"("a"OR"b")"#, r"a OR \/api\/orders"];
+        for query in clear.into_iter().chain(with_not).chain(literal).chain(touching) {
             assert!(!is_refused(query), "{query}");
         }
     }

@@ -61,13 +61,16 @@ processors:
         set(log.attributes["time.text"], String(Int(log.attributes["fields"]["instant"]["epochSecond"]) * 1000000000
         + Int(log.attributes["fields"]["instant"]["nanoOfSecond"]))) where log.attributes["fields"]["instant"] != nil
 {%- endif %}
-{%- set like_time = layout_pattern(source.time_layout) if source.time_layout else ':\\d\\d:\\d\\d|^\\d{10}' %}
+      {#- A time of day with something before it, or a number. #}
+{%- set like_time = layout_pattern(source.time_layout) if source.time_layout else '\\D\\d\\d?:\\d\\d:\\d\\d|^\\d{10}' %}
+{%- set doubts_numbers = source.format == 'logfmt' and not source.time_key and not source.time_layout %}
 {%- for way in (ways_to(source.time_key) if source.time_key else usual_time_keys) | reverse %}
-      {#- After a time of the line's own, a `time=` or `t=` without a date is often a duration. #}
-{%- set may_be_duration = source.format == 'logfmt' and not source.time_key and way in [['time'], ['t']] %}
-{%- set is_duration = matches(field_at(way), '^[\\d.,:]+\\pL*$') ~ ' and ' ~ matches('log.body', '^[^={]*\\d:\\d\\d:\\d\\d') %}
+      {#- A number yields to a date. `time=` and `t=` are often durations, and also yield to a time without a year. #}
+{%- set year = '' if way in [['time'], ['t']] else '\\b20\\d\\d\\b[^={]*' %}
+{%- set has_better_time = matches(time_text, ':') ~ ' or ' ~ matches('log.body', '^[^={]*' ~ year ~ '\\d:\\d\\d:\\d\\d') %}
+{%- set yields = matches(field_at(way), '^\\d{10}') ~ ' and (' ~ has_better_time ~ ')' %}
       - {{ 'set(' ~ time_text ~ ', String(' ~ field_at(way) ~ ')) where ' ~ has_field(way) ~ ' and ' ~ matches(field_at(way), like_time)
-           ~ (' and not (' ~ is_duration ~ ')' if may_be_duration else '') }}
+           ~ (' and not (' ~ yields ~ ')' if doubts_numbers else '') }}
 {%- endfor %}
 {%- if source.format != 'access' or source.pattern %}
     # The field with the level.

@@ -112,6 +112,8 @@ fn a_doubtful_time_or_level_is_read_only_as_declared() {
         (r#"pattern="^%{WORD:level};%{NOTSPACE:time}""#, "e;2026-12-26T20:15:30Z"),
         (r#"format="logfmt""#, "2026-12-26 20:15:30 ERROR slow query time=1234567890"),
         (r#"format="logfmt""#, "2026-12-26 20:15:30 ERROR slow query t=1234567891µs"),
+        (r#"format="logfmt""#, "2026-12-26 20:15:30 ERROR expired token timestamp=1700000000"),
+        (r#"format="logfmt""#, "level=error ts=2026-12-26T20:15:30Z time=1234567890 timestamp=00:01:05"),
         (r#"format="logfmt""#, "20:15:30 ERROR slow query time=1234567890 ts=1798316130"),
         (r#"format="logfmt""#, "Dec 26 21:15:30 web1 app[7]: timestamp=1798316130.123 level=error"),
         (r#"format="logfmt""#, "2026-12-26 20:15:30 ERROR slow query time=00:00:05"),

@@ -16,6 +16,14 @@ fn pattern(text: &str) -> Regex {
     Regex::new(text).expect("a valid pattern")
 }
 
+/// In `/cart OR /pay` the regular expression `/cart OR /` reaches from one path into the next.
+fn joins_paths(query: &str) -> bool {
+    LITERAL.find_iter(query).any(|literal| {
+        let touches_word = query.get(literal.end()..).is_some_and(|rest| rest.starts_with(char::is_alphanumeric));
+        literal.as_str().ends_with('/') && literal.as_str().contains(char::is_whitespace) && touches_word
+    })
+}
+
 /// The part of a query between two brackets, or all of it.
 #[derive(Default)]
 struct ClauseGroup {
@@ -52,6 +60,7 @@ pub(super) struct QueryOutline {
     pub(super) searches_text: bool,
     /// Lucene has no precedence: beside a clause that is required, those of an OR select nothing.
     mixes_or: bool,
+    joins_paths: bool,
     /// `status >= 500` searches for two words. This is the comparison that was meant.
     meant_comparison: Option<String>,
 }
@@ -62,7 +71,7 @@ impl QueryOutline {
         let without_literals = LITERAL.replace_all(&without_escapes, " ${1}_ ");
         let plain = COLON.replace_all(&without_literals, ":");
         let meant_comparison = COMPARISON.captures(&plain).map(|part| format!("{}:{}{}", &part[1], &part[2], &part[3]));
-        let mut outline = Self { meant_comparison, ..Self::default() };
+        let mut outline = Self { meant_comparison, joins_paths: joins_paths(&without_escapes), ..Self::default() };
         let (mut group, mut outer_groups) = (ClauseGroup::default(), Vec::new());
         let (mut follows_field, mut follows_not) = (false, false);
         let spaced = plain.replace("-(", " NOT (").replace("!(", " NOT (").replace('(', " ( ").replace(')', " ) ");
@@ -106,10 +115,17 @@ impl QueryOutline {
             let help = format!("write '{meant}', or put the text into double quotes to search for its words");
             return Err(CliError::with_help("a comparison needs a colon after its field", visible(&help)));
         }
+        if self.joins_paths {
+            return Err(CliError::with_help(
+                "the text between two slashes would be a regular expression",
+                r#"put each path into double quotes, as in '"/cart" OR "/pay"'"#,
+            ));
+        }
         if self.mixes_or {
             return Err(CliError::with_help(
                 "the query is ambiguous: it has OR beside AND, NOT or a further term",
-                "add brackets, as in '(timeout OR refused) source:app' or 'timeout OR (NOT source:app)'",
+                "add brackets, as in '(timeout OR refused) source:app' or 'timeout OR (NOT source:app)'. \
+                 A text with slashes, square brackets or quotes is several terms; put all of it into double quotes",
             ));
         }
         Ok(())
@@ -152,6 +168,16 @@ mod tests {
         let literal = [r#""a OR b" c"#, r#"a OR "b \" c""#, "x:[1 TO 2] OR /a b/", r"a\ b OR c-d"];
         let touching = [r#"a OR x:"b c"~2^3"#, r#"a OR b -"c" -x:"d""#, r#"("a"OR"b")"#, r"a OR \/api\/orders"];
         for query in clear.into_iter().chain(with_not).chain(literal).chain(touching) {
+            assert!(!is_refused(query), "{query}");
+        }
+    }
+
+    #[test]
+    fn paths_are_not_taken_for_a_regular_expression() {
+        for query in ["/cart OR /pay", "x:/cart OR x:/pay", "GET /cart /pay"] {
+            assert!(is_refused(query), "{query}");
+        }
+        for query in [r#""/cart" OR "/pay""#, "GET /api/orders", "x:/a b/ c", "/a/ OR /b/"] {
             assert!(!is_refused(query), "{query}");
         }
     }

@@ -18,6 +18,9 @@ Described = Dict[str, Any]
 FIELDS = ",".join(f"snapshots.{name}" for name in "snapshot state start_time_in_millis indices data_streams".split())
 # The record of scheduled jobs.
 JOBS = "es_cluster-jobs"
+# The second of an index's restore, from which the job `expire` counts. The restore itself sets it, so the index is never
+# without it. Only allocation filters take any name, and no node has this attribute.
+RESTORED = "index.routing.allocation.exclude.es_cluster_restored"
 # Accounts follow from cluster.kdl. Without their index no login works, not even that of this program.
 ACCOUNTS = (".opendistro_security", ".security")
 OTHER_SHARDS = re.compile(r"cannot restore index \[(.+?)\] with \[\d+\] shard")
@@ -219,6 +222,7 @@ class Restore:
         # unless it may ignore it, and a request that names none. `chosen` has found each name.
         names = self.names + [index for name in self.names for index in newest_index(self.snapshot, name)]
         request: Dict[str, Any] = {"indices": names, "ignore_unavailable": True, "include_global_state": False}
+        request["index_settings"] = {RESTORED: str(int(time.time()))}
         if self.wanted.new_name:
             # Only the beginning: the indices of a data stream keep their numbers.
             request.update(rename_pattern=rf"^\Q{self.names[0]}\E", rename_replacement=self.wanted.new_name)

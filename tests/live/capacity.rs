@@ -1,0 +1,1 @@
+//! Real OpenSearch on small disks.

@@ -1,0 +1,1 @@
+//! A repository whose share goes away.

@@ -1,0 +1,1 @@
+//! Real OpenSearch with hot and warm nodes.

@@ -4,15 +4,11 @@ use crate::lab::{Lab, record, signal, until};
 use crate::look;
 use crate::machines::Machines;
 use crate::metrics::instances_with;
-use crate::running::Beside;
 use crate::secured::ca;
 use crate::secured_search::{OPS, PATIENCE, SearchClient, write_files};
-use serde_json::{Value, json};
+use crate::webhook::Webhook;
+use serde_json::json;
 use std::collections::BTreeSet;
-use std::io::{BufRead as _, BufReader, Read as _, Write as _};
-use std::net::{TcpListener, TcpStream};
-use std::sync::{Arc, Mutex};
-use std::time::Duration;
 
 /// The alerts that a restart raises fire sooner than by default, so only the silences keep them from the webhook. Those about
 /// the state of this machine are off. The only cluster manager may take long to restart.
@@ -48,58 +44,6 @@ roles {
 }
 "#;
 
-/// A receiver of Alertmanager's messages.
-struct Webhook {
-    url: String,
-    /// Each alert that was firing in a message, as `SUMMARY; NEXT`.
-    heard: Arc<Mutex<BTreeSet<String>>>,
-    listening: Beside<()>,
-}
-
-impl Webhook {
-    fn start(address: &str) -> Self {
-        let listener = TcpListener::bind((address, 0)).expect("a port");
-        listener.set_nonblocking(true).expect("a socket");
-        let url = format!("http://{}/", listener.local_addr().expect("an address"));
-        let heard = Arc::new(Mutex::new(BTreeSet::new()));
-        let of_thread = Arc::clone(&heard);
-        let listening = Beside::start(Duration::from_millis(100), (), move |()| {
-            while let Ok((stream, _)) = listener.accept() {
-                let alerts = firing_in(&received(&stream));
-                of_thread.lock().expect("a lock").extend(alerts);
-            }
-        });
-        Self { url, heard, listening }
-    }
-
-    fn heard(&self) -> BTreeSet<String> {
-        self.heard.lock().expect("a lock").clone()
-    }
-
-    #[track_caller]
-    fn until_it_hears(&self, beginning: &str) {
-        until(beginning, PATIENCE, || self.heard().iter().any(|alert| alert.starts_with(beginning)));
-        println!("heard: {beginning}");
-    }
-}
-
-/// Reads one request, and answers it.
-fn received(mut stream: &TcpStream) -> Value {
-    let mut reader = BufReader::new(stream);
-    let head = reader.by_ref().lines().map_while(Result::ok).take_while(|line| !line.is_empty());
-    let length = head.filter_map(|line| line.strip_prefix("Content-Length: ")?.parse().ok()).last();
-    let mut body = vec![0; length.expect("a length")];
-    reader.read_exact(&mut body).expect("a body");
-    stream.write_all(b"HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: 0\r\n\r\n").expect("an answer");
-    serde_json::from_slice(&body).expect("JSON")
-}
-
-fn firing_in(message: &Value) -> Vec<String> {
-    let firing = message["alerts"].as_array().expect("alerts").iter().filter(|alert| alert["status"] == "firing");
-    let words = |alert: &Value, name: &str| alert["annotations"][name].as_str().expect(name).to_owned();
-    firing.map(|alert| format!("{}; {}", words(alert, "summary"), words(alert, "next"))).collect()
-}
-
 fn active_silences(lab: &Lab) -> Vec<String> {
     let all = look::json(&lab.address(1), 9193, "/api/v2/silences");
     let active = all.as_array().expect("a list").iter().filter(|silence| silence["status"]["state"] == "active");
@@ -124,7 +68,7 @@ fn failures_reach_a_webhook_and_a_rollout_does_not() {
     webhook.until_it_hears("/mnt/data on node2 is 100% full; esplan status");
     webhook.until_it_hears("kafka-broker@node3 has ended, and was started again; esplan logs kafka-broker@node3");
     println!("{:#?}", webhook.heard());
-    webhook.listening.end();
+    webhook.end();
 }
 
 fn converge(lab: &Lab) {

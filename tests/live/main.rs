@@ -134,4 +134,5 @@ mod valkey;
 mod versions;
 mod waves;
 mod web;
+mod webhook;
 mod zones;

@@ -9,7 +9,7 @@ use es_cluster::cli::files::DiskFiles;
 use es_cluster::config::KnownModules;
 use es_cluster::desired::expand;
 use es_cluster::model::Digest;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -35,22 +35,6 @@ cluster "{cluster}" { supervisor "systemd"; }
 versions { prometheus "2.42.0"; node-exporter "1.5.0"; }
 hosts { node1 address="{network}.1"; }
 roles { prometheus on="node1"; node-exporter external="{network}.1"; }
-"#;
-
-/// A role of each module that has alerts. It is only rendered.
-const WITH_ALL_ALERTS: &str = r#"
-cluster "c"
-versions {
-    prometheus "2.42.0"; alertmanager "0.25.0"; kafka "4.4.0"; zookeeper "3.8.4"; opensearch "2.19.4"; elasticsearch "7.10.2"
-    redis "7.0.15"; nginx "1.22.1"; memcached "1.6.18"
-}
-hosts { "node[1-2]" address="192.0.2.[1-2]"; }
-roles {
-    prometheus on="node1" { interval "30s"; }
-    alertmanager on="node1" { webhook "ops" url="http://192.0.2.9/"; }
-    kafka on="node1"; opensearch on="node1"; redis on="node1"; nginx on="node1"; indexer on="node1"
-    elasticsearch on="node2"; zookeeper on="node2"; memcached on="node2"; shipper on="node2"
-}
 "#;
 
 /// The instances that have a sample in the answer to a query to the Prometheus of node1.
@@ -116,33 +100,45 @@ fn promtool(lab: &Lab) -> PathBuf {
     lab.controller.join("bin/promtool")
 }
 
-#[test]
-fn the_rules_of_all_modules_pass_their_cases() {
-    let lab = &Lab::new("rules", ONLY_PROMETHEUS);
-    let promtool = promtool(lab);
-    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
-    put(lab, "all.kdl", WITH_ALL_ALERTS);
+/// The files that `esplan metrics` writes for `fixtures/alerts/cluster.kdl`, by name.
+fn files_with_all_alerts(root: &Path) -> BTreeMap<String, String> {
     let modules = KnownModules::read(&DiskFiles, &root.join("modules").to_string_lossy());
-    let (loaded, mistakes, _) = modules.load(&DiskFiles, &lab.controller.join("all.kdl").to_string_lossy());
+    let (loaded, mistakes, _) = modules.load(&DiskFiles, &root.join("fixtures/alerts/cluster.kdl").to_string_lossy());
     let loaded = loaded.unwrap_or_else(|| panic!("{mistakes:?}"));
     let (platform, mistakes) = expand(&loaded, &made_up_lock(&loaded.cluster), Digest::of(b""), &[].into());
-    let files = platform.unwrap_or_else(|| panic!("{mistakes:?}")).metrics_files;
-    for (name, text) in &files {
+    platform.unwrap_or_else(|| panic!("{mistakes:?}")).metrics_files
+}
+
+/// The files `fixtures/alerts/*.yml`, by name.
+fn files_of_cases(root: &Path) -> BTreeMap<String, String> {
+    let paths = fs::read_dir(root.join("fixtures/alerts")).expect("a folder").flatten().map(|entry| entry.path());
+    let name = |path: &Path| path.file_name().expect("a name").to_string_lossy().into_owned();
+    paths
+        .filter(|path| path.extension().is_some_and(|ending| ending == "yml"))
+        .map(|path| (name(&path), fs::read_to_string(&path).expect("cases")))
+        .collect()
+}
+
+fn the_rules_pass_their_cases(lab: &Lab, promtool: &Path) {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
+    let (files, cases) = (files_with_all_alerts(root), files_of_cases(root));
+    for name in files["rules.yml"].lines().filter_map(|line| line.trim().strip_prefix("- alert: ")) {
+        let label = format!("alertname=\"{}\"", name.trim_matches('"'));
+        assert!(cases.values().any(|text| text.contains(&label)), "no case raises {name}");
+    }
+    for (name, text) in files.iter().chain(&cases) {
         put(lab, name, text);
     }
-    let cases = fs::read_to_string(root.join("fixtures/alerts/cases.yml")).expect("the cases");
-    for name in files["rules.yml"].lines().filter_map(|line| line.trim().strip_prefix("- alert: ")) {
-        assert!(cases.contains(&format!("alertname=\"{}\"", name.trim_matches('"'))), "no case raises {name}");
+    let tests = cases.keys().map(|name| vec!["test", "rules", name.as_str()]);
+    for arguments in [vec!["check", "config", "--lint-fatal", "scrape.yml"]].into_iter().chain(tests) {
+        let ran = Command::new(promtool).args(&arguments).current_dir(&lab.controller).output().expect("promtool");
+        let printed = [ran.stdout, ran.stderr].concat();
+        assert!(ran.status.success(), "promtool {}: {}", arguments.join(" "), String::from_utf8_lossy(&printed));
     }
-    put(lab, "cases.yml", &cases);
-    for arguments in ["check config --lint-fatal scrape.yml", "test rules cases.yml"] {
-        let ran =
-            Command::new(&promtool).args(arguments.split(' ')).current_dir(&lab.controller).output().expect("promtool");
-        assert!(
-            ran.status.success(),
-            "{}{}",
-            String::from_utf8_lossy(&ran.stdout),
-            String::from_utf8_lossy(&ran.stderr)
-        );
-    }
+}
+
+#[test]
+fn the_rules_of_all_modules_pass_their_cases() {
+    let lab = Lab::new("rules", ONLY_PROMETHEUS);
+    the_rules_pass_their_cases(&lab, &promtool(&lab));
 }

@@ -1,18 +1,24 @@
-"""Usage: exporter.py ADDRESS PORT RUN
+"""Usage: exporter.py ADDRESS PORT RUN CERTIFICATES
 
-Answers GET /metrics?role=ROLE with the metrics of the process in RUN/ROLE.proc.
+Answers GET /metrics?role=ROLE with the metrics of the process in RUN/ROLE.proc. Answers GET /metrics with what the
+instances of this host have published, and with the ends of the certificates in the file CERTIFICATES.
 """
 
+import json
 import os
 import re
 import socket
 import sys
+import time
 from http.server import BaseHTTPRequestHandler
 from pathlib import Path
 from socketserver import ThreadingTCPServer
-from typing import Dict, List, Optional
+from typing import Iterator, List, Optional
 
-REQUEST = re.compile(r"/metrics\?role=([A-Za-z0-9][A-Za-z0-9_.-]*)")
+from certificates import samples_of
+from published import Sample, exposition, published_by
+
+REQUEST = re.compile(r"/metrics(?:\?role=([A-Za-z0-9][A-Za-z0-9_.-]*))?")
 TICKS = os.sysconf("SC_CLK_TCK")
 PAGE = os.sysconf("SC_PAGE_SIZE")
 
@@ -38,25 +44,37 @@ def boot_time() -> int:
     return next(int(line.split()[1]) for line in lines if line.startswith("btime "))
 
 
-def samples(record: Path) -> Dict[str, float]:
+def start_time(fields: List[str]) -> float:
+    return boot_time() + int(fields[START_TIME]) / TICKS
+
+
+def of_process(record: Path) -> List[Sample]:
     fields = recorded_process(record)
     if fields is None:
-        return {"up": 0}
-    return {
+        return [Sample("process_up", {}, 0)]
+    values = {
         "up": 1,
-        "start_time_seconds": boot_time() + int(fields[START_TIME]) / TICKS,
+        "start_time_seconds": start_time(fields),
         "cpu_seconds_total": (int(fields[USER_TIME]) + int(fields[SYSTEM_TIME])) / TICKS,
         "resident_memory_bytes": int(fields[RESIDENT_PAGES]) * PAGE,
         "threads": int(fields[THREADS]),
     }
+    return [Sample(f"process_{name}", {}, value) for name, value in values.items()]
 
 
-def exposition(name: str, value: float) -> str:
-    kind = "counter" if name.endswith("_total") else "gauge"
-    return f"# TYPE es_cluster_process_{name} {kind}\nes_cluster_process_{name} {value}\n"
+def of_host(run: Path, certificates: Path) -> Iterator[Sample]:
+    now = time.time()
+    for folder in sorted(run.iterdir()):
+        fields = recorded_process(run / f"{folder.name}.proc")
+        yield from published_by(folder, start_time(fields) if fields else None, now)
+    for declared in json.loads(certificates.read_bytes()):
+        # No run renews the certificate of an instance that is kept stopped.
+        role = declared["role"]
+        if recorded_process(run / f"{role}.proc") or not (run / f"{role}.held").exists():
+            yield from samples_of(declared, now)
 
 
-def serve(address: str, port: int, run: Path) -> None:
+def serve(address: str, port: int, run: Path, certificates: Path) -> None:
     class Handler(BaseHTTPRequestHandler):
         # Seconds after which a silent client loses its thread.
         timeout = 10
@@ -64,10 +82,9 @@ def serve(address: str, port: int, run: Path) -> None:
         def do_GET(self) -> None:
             request = REQUEST.fullmatch(self.path)
             if not request:
-                self.send_error(404, "Ask for /metrics?role=ROLE")
+                self.send_error(404, "Ask for /metrics or /metrics?role=ROLE")
                 return
-            found = samples(run / f"{request[1]}.proc")
-            body = "".join(exposition(name, value) for name, value in found.items()).encode()
+            body = exposition(of_process(run / f"{request[1]}.proc") if request[1] else of_host(run, certificates))
             self.send_response(200)
             self.send_header("Content-Type", "text/plain; version=0.0.4")
             self.send_header("Content-Length", str(len(body)))
@@ -87,4 +104,4 @@ def serve(address: str, port: int, run: Path) -> None:
 
 
 if __name__ == "__main__":
-    serve(sys.argv[1], int(sys.argv[2]), Path(sys.argv[3]))
+    serve(sys.argv[1], int(sys.argv[2]), Path(sys.argv[3]), Path(sys.argv[4]))

@@ -11,6 +11,8 @@ from typing import Any, Dict, List, Tuple
 
 from claims import Job, Spec, Store
 from http_client import Access
+from job_metrics import job_metrics
+from metrics_file import publish
 from stores import Continued, Documents, Files
 from times import Daily, Every, Schedule
 from work import Command, Host, write
@@ -20,6 +22,8 @@ from zookeeper import Nodes
 PAUSE = 1.0
 # A job that waits for longer, in seconds, is reported as late.
 PATIENCE = 60.0
+# Seconds between two writes of the metrics.
+PUBLISH_EVERY = 10.0
 
 
 class Runner:
@@ -34,6 +38,8 @@ class Runner:
         self.told = ""
         # Since when jobs wait, by name.
         self.waiting: Dict[str, float] = {}
+        # The uptime at which the metrics are written again.
+        self.publish_at = 0.0
 
     def run(self) -> None:
         while True:
@@ -46,6 +52,7 @@ class Runner:
                     job.waits = str(error)
             try:
                 self.tell()
+                self.publish()
             except OSError:
                 # The report is written again with the next change.
                 self.told = ""
@@ -104,6 +111,12 @@ class Runner:
         if text != self.told:
             write(self.report, text)
             self.told = text
+
+    def publish(self) -> None:
+        if self.host.uptime() >= self.publish_at:
+            metrics = [metric for declared, job in self.jobs for metric in job_metrics(declared, job, self.host)]
+            publish(self.settings["run"], metrics)
+            self.publish_at = self.host.uptime() + PUBLISH_EVERY
 
     def late(self, job: Job) -> str:
         """Why a job waits, when that takes long."""

@@ -22,6 +22,8 @@ PRINTED = 65536
 POLITE = 10
 # A host that has booted starts its services first: its boot script needs the lock of the host.
 BOOT = 300
+# The file into which a run may write numbers for alerts.
+RESULTS = "results.json"
 
 # Ends the job when its time is over, keeps the end of its output, and writes its exit status last.
 WRAPPER = """
@@ -116,6 +118,9 @@ class Host(Machine):
         except OSError:
             return ""
 
+    def results_file(self, job: str, token: str) -> str:
+        return os.path.join(self._folder(job, token), RESULTS)
+
     def load(self, job: str) -> str:
         try:
             with open(os.path.join(self.memory, job + ".json"), encoding="utf-8") as file:
@@ -159,6 +164,7 @@ class Command:
         os.chmod(files, 0o700)
         write(os.path.join(folder, "began"), "")
         env = {**self.env, "HOME": files, "TMPDIR": files, "DUE": due, "PRINTED": str(PRINTED)}
+        env["ES_CLUSTER_METRICS"] = os.path.join(folder, RESULTS)
         with open(os.path.join(folder, "alive"), "w", encoding="utf-8") as alive:
             fcntl.flock(alive, fcntl.LOCK_EX)
             subprocess.Popen(

@@ -1,42 +1,21 @@
 //! `host.logs` in templates: the logs of all instances on the host, for a module that ships them.
 
 use super::draft::InstanceDraft;
+use super::host_lists::{add_host_list, instances_of};
 use super::launch;
-use crate::expr::{Context, SharedValue};
-use crate::model::{Cluster, HostName, InstanceId, Module, ModuleName, Template};
+use crate::expr::Context;
+use crate::model::{Cluster, HostName, InstanceId, Module, Template};
 use serde_json::{Value as Json, json};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Gives `host.logs` to the instances whose template files read it. Other platforms don't pay for it.
+/// Gives `host.logs` to the instances whose template files read it.
 pub(super) fn add(cluster: &Cluster, drafts: &mut BTreeMap<InstanceId, InstanceDraft<'_>>) {
-    let readers = instances_of(drafts, Module::templates_use_host_logs);
-    let mut by_host: BTreeMap<HostName, Vec<Json>> = readers.iter().map(|id| (id.host.clone(), Vec::new())).collect();
-    for draft in drafts.values() {
-        if let Some(rows) = by_host.get_mut(&draft.id.host) {
-            rows.extend(row(cluster, draft));
-        }
-    }
-    for draft in drafts.values_mut().filter(|draft| readers.contains(&draft.id)) {
-        let logs = SharedValue::new(&json!({ "logs": by_host.get(&draft.id.host) }));
-        draft.about_host = SharedValue::merged([draft.about_host.clone(), logs]);
-    }
+    add_host_list(drafts, "logs", |draft| row(cluster, draft));
 }
 
 /// The hosts on which an instance ships the logs of the others.
 pub(super) fn hosts_that_ship_logs(drafts: &BTreeMap<InstanceId, InstanceDraft<'_>>) -> BTreeSet<HostName> {
     instances_of(drafts, Module::ships_host_logs).into_iter().map(|id| id.host).collect()
-}
-
-/// The instances of the modules that pass a test. Each module is tested once.
-fn instances_of(drafts: &BTreeMap<InstanceId, InstanceDraft<'_>>, test: fn(&Module) -> bool) -> BTreeSet<InstanceId> {
-    let mut by_module: BTreeMap<&ModuleName, bool> = BTreeMap::new();
-    let mut instances = BTreeSet::new();
-    for InstanceDraft { id, module, .. } in drafts.values() {
-        if *by_module.entry(&module.name.value).or_insert_with(|| test(module)) {
-            instances.insert(id.clone());
-        }
-    }
-    instances
 }
 
 /// `None` for an instance without a process. A path that depends on other instances is left out: they are not known yet.

@@ -6,7 +6,9 @@ use super::exports::Exporter;
 use super::port_address::PortAddress;
 use crate::diag::Diagnostics;
 use crate::expr::{Context, SharedValue, url_host};
-use crate::model::{AlertRule, Cluster, InstanceId, MONITORED, MetricsSection, Module, ModuleName, Name, Role, Value};
+use crate::model::{
+    AlertRule, Cluster, InstanceId, MONITORED, MetricsSection, Module, ModuleName, Name, NamedNodes, Role, Value,
+};
 use serde_json::{Value as Json, json};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -51,13 +53,17 @@ pub(super) fn monitored(
         .filter(|draft| draft.module.process.is_some() && draft.sound)
         .partition(|draft| serves_others(draft));
     with_alerts.extend(exporters.iter().map(|draft| &draft.module.name.value));
-    let exporters: BTreeMap<_, _> = exporters.into_iter().map(|draft| (&draft.id.host, draft)).collect();
-    for draft in instances {
+    let by_host: BTreeMap<_, _> = exporters.iter().map(|draft| (&draft.id.host, *draft)).collect();
+    for draft in instances.into_iter().chain(exporters) {
         let module = draft.module;
         let address = match module.metrics_on(draft.role, &draft.id.host) {
+            // Its target for the whole host fails together with those that it serves, so all name it as their exporter.
+            _ if serves_others(draft) => served_by(draft, "").filter(|_| module.has_metrics_in_exports()),
             Some(section) => own_port(draft, section),
             None if module.has_metrics_in_exports() => exporter(cluster, draft).as_ref().and_then(exported),
-            None if module.lacks_metrics() => exporters.get(&draft.id.host).and_then(|one| served_by(one, &draft.id)),
+            None if module.lacks_metrics() => {
+                by_host.get(&draft.id.host).and_then(|one| served_by(one, &format!("?role={}", draft.id.role)))
+            }
             None => None,
         };
         let Some(address) = address else { continue };
@@ -67,8 +73,7 @@ pub(super) fn monitored(
         with_alerts.insert(&module.name.value);
     }
     let with_alerts = with_alerts.into_iter().filter_map(|name| modules.get(name));
-    let alerts: Vec<Json> =
-        with_alerts.flat_map(|module| module.alerts.iter().map(|rule| alert(&module.name.value, rule))).collect();
+    let alerts: Vec<Json> = with_alerts.flat_map(|module| alerts_of(module, drafts)).collect();
     let ca: Vec<&str> = authorities.iter().map(|pem| pem.trim_end()).collect();
     let value = SharedValue::new(&json!({ "targets": targets, "alerts": alerts, "ca": ca.join("\n") }));
     let context =
@@ -84,11 +89,11 @@ pub(super) fn collecting_role(Declaration { cluster, modules, .. }: Declaration<
     collecting.min_by_key(|(role, _)| (role.external.is_empty(), role.id.clone()))
 }
 
-/// Where the module `others` of the collector serves the metrics of an instance on its host.
-fn served_by(exporter: &InstanceDraft<'_>, instance: &InstanceId) -> Option<MetricsAddress> {
+/// Where the module `others` of the collector serves metrics: with a query those of an instance on its host.
+fn served_by(exporter: &InstanceDraft<'_>, query: &str) -> Option<MetricsAddress> {
     let Value::Int(port) = exporter.common.params.get(exporter.module.client_port()?)? else { return None };
     Some(MetricsAddress {
-        url: format!("http://{}:{port}{USUAL_PATH}?role={}", url_host(&exporter.host.address.value), instance.role),
+        url: format!("http://{}:{port}{USUAL_PATH}{query}", url_host(&exporter.host.address.value)),
         ca: None,
         exporter: Some(exporter.id.to_string()),
     })
@@ -124,11 +129,36 @@ fn target(draft: &InstanceDraft<'_>, address: &MetricsAddress) -> Json {
     })
 }
 
+/// A module's entries of `monitored.alerts`.
+fn alerts_of(module: &Module, drafts: &BTreeMap<InstanceId, InstanceDraft<'_>>) -> Vec<Json> {
+    let of_module = || drafts.values().filter(|draft| draft.module.name.value == module.name.value);
+    let mut alerts = Vec::new();
+    for rule in &module.alerts {
+        let names: BTreeSet<&str> = match &rule.named_by {
+            Some(param) => of_module().flat_map(|draft| node_names(draft.common.params.get(param))).collect(),
+            None => [rule.name.as_str()].into(),
+        };
+        alerts.extend(names.into_iter().map(|name| alert(&module.name.value, rule, name)));
+    }
+    alerts
+}
+
+/// The names in the value of a `named` parameter.
+fn node_names(value: Option<&Value>) -> impl Iterator<Item = &str> {
+    let nodes = if let Some(Value::List(nodes)) = value { nodes.as_slice() } else { &[] };
+    nodes.iter().filter_map(|node| {
+        let Value::Map(properties) = node else { return None };
+        let Value::Text(name) = properties.get(NamedNodes::NAME)? else { return None };
+        Some(name.as_str())
+    })
+}
+
 /// An entry of `monitored.alerts`.
-fn alert(module: &ModuleName, rule: &AlertRule) -> Json {
+fn alert(module: &ModuleName, rule: &AlertRule, name: &str) -> Json {
+    let query = if rule.named_by.is_some() { rule.query.replace("$name", name) } else { rule.query.clone() };
     json!({
-        "module": module.as_str(), "name": rule.name, "severity": rule.severity, "in_restarts": rule.in_restarts,
+        "module": module.as_str(), "name": name, "severity": rule.severity, "in_restarts": rule.in_restarts,
         "holds_for": u64::try_from(rule.holds_for.as_millis()).unwrap_or(u64::MAX),
-        "query": rule.query, "says": rule.says, "next": rule.next,
+        "query": query, "says": rule.says, "next": rule.next,
     })
 }

@@ -20,6 +20,8 @@ mod flow;
 mod free;
 mod generations;
 mod hook_secrets;
+mod host_certificates;
+mod host_lists;
 mod host_logs;
 mod host_requirements;
 mod hosts;

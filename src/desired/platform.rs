@@ -16,8 +16,8 @@ use super::scheduled::{ScheduledJobs, with_software};
 use super::used_services::UsedNames;
 use super::{
     Acceptance, DesiredFile, DesiredProcess, DesiredService, Inputs, Instance, LiveSettingsCache, Platform, adoption,
-    files, generations, hook_secrets, host_logs, host_requirements, hosts, jobs, limits, metrics_files, overruled_keys,
-    resources, systemd, tls_names,
+    files, generations, hook_secrets, host_certificates, host_logs, host_requirements, hosts, jobs, limits,
+    metrics_files, overruled_keys, resources, systemd, tls_names,
 };
 use crate::diag::{Code, Diag, Diagnostics};
 use crate::expr::{Context, Memo, SharedValue, Watched};
@@ -37,6 +37,7 @@ pub(super) fn render(
     let mut drafts = draft::all(declaration, mistakes);
     host_logs::add(cluster, &mut drafts);
     tls_names::add(declaration, &mut drafts, mistakes);
+    host_certificates::add(&mut drafts);
     let secrets = &mut secrets.clone();
     let neighbours = Neighbours::of(declaration, &drafts, mistakes).with_needs(cluster, &drafts, secrets, mistakes);
     let jobs = jobs::all(declaration, &drafts, &neighbours, secrets, mistakes);

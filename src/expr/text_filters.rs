@@ -1,8 +1,9 @@
-//! Filters and tests that read or write the small languages of services: patterns, lists of listeners, and statements of the
-//! OpenTelemetry Collector.
+//! Filters and tests that read or write the small languages of services: patterns, lists of listeners, queries for lines,
+//! and statements of the OpenTelemetry Collector.
 
 use super::ExprError;
 use super::compiled::ByText;
+use super::line_query::{QueryOutline, query_fields};
 use minijinja::value::Serde;
 use minijinja::{Environment, Error, ErrorKind, State, Value};
 use regex_lite::{Regex, RegexBuilder};
@@ -16,6 +17,8 @@ pub(super) fn add_to(engine: &mut Environment<'_>) {
     engine.add_test("matching", matching);
     engine.add_filter("listeners", |text: &str| listeners(text).map(|listeners| Value::from(Serde(&listeners))));
     engine.add_filter("ottl_string", ottl_string);
+    engine.add_filter("query_fields", |query: &str| Vec::from_iter(query_fields(query)));
+    engine.add_filter("query_mistake", |query: &str| Value::from(Serde(&QueryOutline::of(query).mistake())));
     engine.add_filter("regex_mistake", regex_mistake);
 }
 

@@ -220,7 +220,7 @@ impl ServiceLook<'_> {
     }
 
     async fn preview(&self, can_be_sent: fn(&ProbeKind) -> bool) -> Vec<String> {
-        if !self.service.module.preview.as_ref().is_some_and(|preview| can_be_sent(&preview.probe.kind)) {
+        if !self.service.module.preview.as_ref().is_some_and(|preview| can_be_sent(&preview.read.probe.kind)) {
             return Vec::new();
         }
         let lines = self.questioning.until(|services| services.preview(&self.service.name), |_| true).await;

@@ -5,7 +5,7 @@ use super::services::Prober;
 use super::values::{STATUS_LINE, ask, status_line};
 use crate::desired::Instance;
 use crate::inventory::{ValueReading, printable};
-use crate::model::{ServiceName, StatusLine, StatusValue};
+use crate::model::{Expr, ServiceName, StatusLine, StatusValue, ValueProbe};
 use futures::future::join_all;
 use serde_json::json;
 
@@ -21,10 +21,13 @@ impl Prober {
     pub(super) async fn read_preview(&self, service: &ServiceName) -> Vec<String> {
         let Ok(service) = self.service(service) else { return Vec::new() };
         let scope = self.scope(self.instances_now(&service.instances), None);
-        let preview = service.module.preview.as_ref().filter(|preview| scope.has_member_for(&preview.probe));
-        let Some(preview) = preview else { return Vec::new() };
+        let Some(preview) = &service.module.preview else { return Vec::new() };
         let texts = |value| serde_json::from_value(value).map_err(|_| "its value is no list of texts".to_owned());
-        let lines: Result<Vec<String>, String> = ask(preview, &scope).await.and_then(texts);
+        let lines: Result<Vec<String>, String> = match applying(preview.when.as_ref(), &preview.read, &scope) {
+            Ok(Some((_, scope))) => ask(&preview.read, &scope).await.and_then(texts),
+            Ok(None) => return Vec::new(),
+            Err(why) => Err(why),
+        };
         let lines = lines.unwrap_or_else(|why| vec![format!("the preview can't be read: {why}")]);
         lines.iter().map(|line| printable(line, STATUS_LINE)).collect()
     }
@@ -41,7 +44,7 @@ impl Prober {
 /// `None` if the value is about no instance.
 async fn read(declared: &StatusValue, scope: &ProbeScope<'_>) -> Option<ValueReading> {
     let name = declared.name.clone();
-    let value_and_text = match applying(declared, scope).transpose()? {
+    let value_and_text = match applying(declared.when.as_ref(), &declared.read, scope).transpose()? {
         Ok((first, scope)) => ask(&declared.read, &scope).await.and_then(|value| {
             let context = first.context.with(&json!({"value": value, "now": scope.source.now()}));
             Ok((value, context.render(&declared.show.0).map_err(|error| format!("`show`: {error}"))?))
@@ -54,14 +57,15 @@ async fn read(declared: &StatusValue, scope: &ProbeScope<'_>) -> Option<ValueRea
     })
 }
 
-/// The scope with the members that the value is about, and the first of them.
+/// The scope with the members that a request is about, and the first of them.
 fn applying<'a>(
-    declared: &StatusValue,
+    when: Option<&Expr>,
+    read: &ValueProbe,
     scope: &ProbeScope<'a>,
 ) -> Result<Option<(&'a Instance, ProbeScope<'a>)>, String> {
     let mut members = Vec::new();
-    for &member in scope.members.iter().filter(|member| member.is_probed_by(&declared.read.probe)) {
-        let applies = declared.when.as_ref().map_or(Ok(true), |when| member.context.eval_bool(&when.0));
+    for &member in scope.members.iter().filter(|member| member.is_probed_by(&read.probe)) {
+        let applies = when.map_or(Ok(true), |when| member.context.eval_bool(&when.0));
         members.extend(applies.map_err(|error| format!("`when`: {error}"))?.then_some(member));
     }
     let first = members.first().copied();

@@ -51,7 +51,9 @@ impl<T: Transport> RemoteHost<T> {
         let variables: Vec<String> = job.env.iter().map(|(name, value)| format!("{name}={value}")).collect();
         let mut calls = Calls::default();
         let account = host.account(job.run_as.as_ref());
-        let first_words = [name, account.as_str(), PRINTED, "env", "-i"].into_iter();
+        // From this file the scheduler learns that a job which has failed on its schedule works again.
+        let mark = if dry_run || job.schedule.is_none() { String::new() } else { format!(".{name}.done") };
+        let first_words = [name, account.as_str(), PRINTED, &mark, "env", "-i"].into_iter();
         calls.add("job", first_words.chain(variables.iter().chain(words).map(String::as_str)));
         let run = self.change_with(JOBS, &action, &host.prefix, &calls, tar, job.within + EXTRA_TIME);
         let printed = match tokio::time::timeout(job.within, run).await {

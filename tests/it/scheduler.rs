@@ -1,4 +1,4 @@
-//! The programs of modules are in Python, and so are their tests: `tests/scheduler` and `tests/files`.
+//! The programs of modules are in Python, and so are their tests: `tests/scheduler`, `tests/files` and `tests/alerts`.
 
 use crate::stand_ins::run_python_tests;
 
@@ -10,4 +10,9 @@ fn claims_and_times_of_scheduled_jobs_pass_their_own_tests() {
 #[test]
 fn the_follower_and_the_audit_of_log_files_pass_their_own_tests() {
     run_python_tests("tests/files");
+}
+
+#[test]
+fn the_sources_of_alerts_pass_their_own_tests() {
+    run_python_tests("tests/alerts");
 }

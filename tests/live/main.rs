@@ -127,6 +127,7 @@ mod tiers;
 mod tools;
 mod trust;
 mod try_source;
+mod unattended;
 mod units;
 mod upgrade;
 mod users;

@@ -12,6 +12,7 @@ from unittest import mock
 
 HERE = os.path.dirname(os.path.realpath(__file__))
 sys.path[:0] = [HERE, os.path.join(HERE, "../../modules/scheduler"), os.path.join(HERE, "../../modules/shared/common/http")]
+sys.path.append(os.path.join(HERE, "../../modules/shared/common/metrics"))
 
 from runner import Runner  # noqa: E402
 from work import Command, Host  # noqa: E402

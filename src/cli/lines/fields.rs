@@ -4,47 +4,6 @@ use super::store::StoredField;
 use crate::cli::error::CliError;
 use crate::diag::nearest;
 use crate::inventory::visible;
-use std::collections::BTreeSet;
-
-/// The fields in a query of Lucene's syntax.
-pub(super) fn named_in(query: &str) -> BTreeSet<String> {
-    let mut names = BTreeSet::new();
-    let (mut word, mut has_word_ended, mut is_name) = (String::new(), false, false);
-    let mut rest = query.chars().chain([' ']);
-    while let Some(character) = rest.next() {
-        let ends_word = character.is_whitespace() || "()!^~\"/[{".contains(character);
-        if ends_word && is_name && !word.is_empty() {
-            names.insert(std::mem::take(&mut word));
-            is_name = false;
-        }
-        if has_word_ended && !ends_word && character != ':' {
-            word.clear();
-        }
-        has_word_ended = ends_word;
-        match character {
-            '\\' => word.extend(rest.next()),
-            '"' | '/' => skip_to(&[character], &mut rest),
-            '[' | '{' => skip_to(&[']', '}'], &mut rest),
-            ':' => {
-                is_name = word == "_exists_";
-                names.extend(Some(std::mem::take(&mut word)).filter(|name| !is_name && !name.is_empty()));
-            }
-            '+' | '-' if word.is_empty() => {}
-            _ if ends_word => {}
-            _ => word.push(character),
-        }
-        is_name &= character != '"';
-    }
-    names
-}
-
-fn skip_to(ends: &[char], rest: &mut impl Iterator<Item = char>) {
-    while let Some(character) = rest.next().filter(|character| !ends.contains(character)) {
-        if character == '\\' {
-            rest.next();
-        }
-    }
-}
 
 /// The field that a query means by a name. Of a name with `*`, the one that most indices have.
 pub(super) fn queried<'a>(name: &str, fields: &'a [StoredField]) -> Result<&'a StoredField, CliError> {

@@ -3,7 +3,6 @@
 mod fields;
 mod follow;
 mod output;
-mod query;
 mod search;
 mod store;
 #[cfg(test)]
@@ -15,11 +14,11 @@ use super::flags::{CommonFlags, since};
 use super::format::PlainFormat;
 use super::terminal::Terminal;
 use super::{load, planning};
+use crate::expr::QueryOutline;
 use crate::host::Masker;
 use clap::Args;
 use clap::builder::RangedU64ValueParser;
 use output::LineOutput;
-use query::QueryOutline;
 use search::LineSearch;
 use std::time::{SystemTime, UNIX_EPOCH};
 use store::{LineRequest, LineStore};
@@ -83,7 +82,9 @@ fn request_of(flags: &LinesFlags) -> Result<LineRequest, CliError> {
         return Err(CliError::with_help("--since is not before --until", "write them as in --since 2h --until 1h"));
     }
     let query = flags.query.join(" ");
-    QueryOutline::of(&query).check()?;
+    if let Some(mistake) = QueryOutline::of(&query).mistake() {
+        return Err(CliError::with_help(mistake.says, crate::inventory::visible(&mistake.help)));
+    }
     Ok(LineRequest {
         query: Some(query).filter(|query| !query.trim().is_empty()),
         since: Some(since),

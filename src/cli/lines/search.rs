@@ -3,13 +3,13 @@
 use super::fields;
 use super::follow::LineFollower;
 use super::output::{LineOutput, print, time_of};
-use super::query::QueryOutline;
 use super::store::{
     FieldCaveat, FindLines as _, FoundLines, LinePages, LineRequest, LineStore, SearchFailure, StoredLine,
     WantedOfLines,
 };
 use crate::cli::error::CliError;
 use crate::cli::exit::Exit;
+use crate::expr::{QueryOutline, query_fields};
 use crate::model::named;
 use crate::render::count;
 use std::ops::ControlFlow;
@@ -46,7 +46,7 @@ impl LineSearch<'_> {
 
     async fn check_fields(&mut self) -> Result<(), CliError> {
         let query = self.request.query.as_deref().unwrap_or_default();
-        let mut names = fields::named_in(query);
+        let mut names = query_fields(query);
         names.extend(QueryOutline::of(query).searches_text.then(|| "message".to_owned()));
         if names.is_empty() && self.request.field.is_none() {
             return Ok(());

@@ -1,6 +1,5 @@
 //! Following, over a store that shows lines in any order; the fields of queries.
 
-use super::fields::named_in;
 use super::follow::LineFollower;
 use super::store::{ArrivalSecond, FindLines, FoundLines, LineRequest, SearchFailure, StoredLine, WantedOfLines};
 use futures::FutureExt as _;
@@ -94,16 +93,4 @@ fn more_lines_than_are_remembered_are_printed_once_and_reported() {
     let store = ShardCopies::with(&lines);
     assert!(store.new_for(follower).into_iter().eq(0..9000));
     assert!(store.new_for(follower).is_empty() && follower.is_overrun);
-}
-
-#[test]
-fn only_the_fields_of_a_query_are_taken_for_fields() {
-    for (query, expected) in [
-        ("timeout -level:INFO +(host : a OR !typed.user-id:>=5)", "host level typed.user-id"),
-        (r#""a: \" b:c" d\:e /f:g/ arrived:[2026-01-01T10:00:00Z TO *} x:y"#, "arrived x"),
-        (r"(_exists_:level) word typed.\*:5", "level typed.*"),
-        ("\"open: ", ""),
-    ] {
-        assert_eq!(Vec::from_iter(named_in(query)).join(" "), expected, "{query}");
-    }
 }

@@ -33,7 +33,7 @@ use super::param_types::{Param, ParamType};
 use super::params::params_section;
 use super::phases::{Phases, all_phases};
 use super::port_security::PortSecurity;
-use super::probe::{Gate, Probe, StatusLine, ValueProbe, value_probe};
+use super::probe::{Gate, Probe, StatusLine};
 use super::probe_words::HeartbeatOrigin;
 use super::process::Process;
 use super::progress::ProgressProbe;
@@ -47,7 +47,7 @@ use super::rules::{SafetyRule, stop_rules};
 use super::scope::Scope;
 use super::settings::{ServiceSetting, Settled, service_settings};
 use super::silences::{SilenceRule, silence_rules};
-use super::status::{StatusValue, status_values};
+use super::status::{StatusPreview, StatusValue, status_values};
 use super::texts::{Expr, Template};
 use super::tls::TlsSection;
 use super::tool::{Tool, tools};
@@ -231,7 +231,7 @@ node! {
             /// A named value, for people and in JSON.
             status_values: Vec<StatusValue> = status_values(),
             /// A list of lines, which a plan that changes the service shows too, also before its first start.
-            preview: Option<ValueProbe> = child("preview", value_probe()).optional(),
+            preview: Option<StatusPreview> = child("preview", StatusPreview::parts()).optional(),
             /// What mends data that would not survive the loss of a zone, by the rules of `safe-to-stop`.
             zone_help: Option<Template> = child("zone-help", parts! {
                 /// The advice, with its command.
@@ -327,12 +327,13 @@ impl Module {
 
     /// Whether it ships the logs of the host's other roles.
     pub fn ships_host_logs(&self) -> bool {
-        self.has_ships_logs_node || self.templates_use_host_logs()
+        self.has_ships_logs_node || self.templates_read_of_host("logs")
     }
 
-    /// Whether one of its template files reads `host.logs`.
-    pub fn templates_use_host_logs(&self) -> bool {
-        let reads = |text: &str| text.contains("host.logs") && crate::expr::attributes(text, "host").contains("logs");
+    /// Whether one of its template files reads this attribute of `host`.
+    pub fn templates_read_of_host(&self, attribute: &str) -> bool {
+        let path = format!("host.{attribute}");
+        let reads = |text: &str| text.contains(&path) && crate::expr::attributes(text, "host").contains(attribute);
         self.templates.values().any(|template| reads(&template.0.value))
     }
 

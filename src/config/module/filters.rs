@@ -32,6 +32,8 @@ pub(super) const FILTERS: &[&str] = &[
     "millis",
     "min",
     "ottl_string",
+    "query_fields",
+    "query_mistake",
     "regex_mistake",
     "reject",
     "rejectattr",

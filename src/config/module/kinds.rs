@@ -132,6 +132,13 @@ pub(super) fn param_of(kind: ParamType, word: &'static str) -> Kind<Name, Scope>
     text().is(&what).and_then(move |name, _, scope: &Scope| scope.param_of(&name, &kind, word))
 }
 
+/// The name of a parameter of the type `named`.
+pub(super) fn named_param() -> Kind<Name, Scope> {
+    text().is("a parameter of type `named`").and_then(|name, _, scope: &Scope| {
+        scope.param_where(&name, |kind| matches!(kind, ParamType::Named(_)), "named")
+    })
+}
+
 /// The name of a file in the module's folder.
 pub(super) fn template_file() -> Kind<String, Scope> {
     text()

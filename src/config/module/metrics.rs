@@ -2,7 +2,7 @@
 //! the module that reads them.
 
 use super::job::{JobFile, plain_file};
-use super::kinds::{module_name, param_name, param_of};
+use super::kinds::{module_name, named_param, param_name, param_of};
 use super::names;
 use super::param_types::ParamType;
 use super::requires::{Requirement, requirement};
@@ -65,6 +65,8 @@ node! {
         holds_for: Duration = prop("for", duration()).or("5m"),
         /// It is about a whole service, and every restart of an instance raises it.
         in_restarts: bool = flag("in-restarts"),
+        /// A parameter of the type `named`. Each of its nodes makes an alert of its own name, which is `$name` in the query.
+        named_by: Option<Name> = prop("named-by", named_param()).optional("one alert, called NAME"),
         /// The condition, in the language of the module that collects metrics.
         query: String = child("query", text_of("QUERY", "`$module` selects the instances of this module.")).needed(
             "the alert has no `query`",

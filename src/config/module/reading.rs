@@ -140,7 +140,7 @@ fn check_leader(module: &Module, cx: &Cx) {
         .chain(module.settings.values().flat_map(|setting| [&setting.read.probe, &setting.write]))
         .chain(module.drain.iter().flat_map(|drain| drain.stuck.iter().chain([&drain.left.probe])))
         .chain(module.status_values.iter().map(|value| &value.read.probe))
-        .chain(module.preview.iter().map(|preview| &preview.probe))
+        .chain(module.preview.iter().map(|preview| &preview.read.probe))
         .chain(module.status.iter().map(|line| &line.probe));
     if let Some(probe) = probes.find(|probe| probe.on == ProbeOn::Leader).filter(|_| module.rolling.last.is_empty()) {
         let span = probe.until.as_ref().map_or(module.name.span, |until| until.0.span);

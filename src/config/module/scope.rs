@@ -280,11 +280,21 @@ impl Scope {
 
     /// The parameter with this name and type, whose word in `params` is `word`. Reports a missing one.
     pub(super) fn param_of(&self, name: &Spanned<String>, kind: &ParamType, word: &str) -> Option<Name> {
-        let of_type = self.params.iter().filter(|(_, param)| param.kind == *kind).map(|(known, _)| known);
+        self.param_where(name, |other| other == kind, word)
+    }
+
+    /// The same for all types that pass a test.
+    pub(super) fn param_where(
+        &self,
+        name: &Spanned<String>,
+        fits: impl Fn(&ParamType) -> bool,
+        word: &str,
+    ) -> Option<Name> {
+        let of_type = self.params.iter().filter(|(_, param)| fits(&param.kind)).map(|(known, _)| known);
         let found = of_type.clone().find(|known| known.as_str() == name.value);
         if found.is_none() && !self.loose {
             let message = if self.params.keys().any(|known| known.as_str() == name.value) {
-                let wanted = if *kind == ParamType::Port { "a port".to_owned() } else { format!("of type {word}") };
+                let wanted = if fits(&ParamType::Port) { "a port".to_owned() } else { format!("of type {word}") };
                 format!("the parameter `{name}` is not {wanted}")
             } else {
                 format!("there is no parameter `{name}`")

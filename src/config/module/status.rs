@@ -1,4 +1,4 @@
-//! `value` in `status`: what `esplan status` reads of a service beside its health.
+//! `value` and `preview` in `status`: what `esplan status` reads of a service beside its health.
 
 use super::kinds::{expr, template};
 use super::probe::{ValueProbe, value_probe};
@@ -17,6 +17,17 @@ node! {
         when: Option<Expr> = prop("when", expr(&[])).optional("always"),
         /// Its lines for people, over `value`.
         show: Template = prop("show", template(&["value", "now"])).needed(),
+        /// The request.
+        read: ValueProbe = value_probe(),
+    }
+}
+
+node! {
+    /// A list of lines, which a plan that changes the service shows too, also before its first start.
+    #[derive(Debug, Clone)]
+    pub struct StatusPreview in Scope {
+        /// It is read if this holds for an instance.
+        when: Option<Expr> = prop("when", expr(&[])).optional("always"),
         /// The request.
         read: ValueProbe = value_probe(),
     }

@@ -11,7 +11,6 @@ import logging
 import os
 import signal
 import sys
-import time
 from collections import defaultdict
 from dataclasses import asdict
 from itertools import zip_longest
@@ -19,23 +18,16 @@ from threading import Event
 from typing import Any, Dict, List, Optional
 
 from findings import Finding, account, summary
-from http_client import Access, Client, NoAnswer
+from http_client import Access, Client
 from ledger import Entry, Ledger, Report, host_of
+from line_index import FAILURES, GRACE, LineIndex, all_of, arrived_since
 
 # Seconds between two rounds; for a request in them; for one of the program, and for all. `esplan` waits 10 s.
 EVERY, TIMEOUT, SHORT_TIMEOUT, ANSWER_WITHIN = 15, 60, 4, 9
-# Milliseconds that lines may take longer than their report, beside the index's refresh.
-GRACE = 60_000
 # Most milliseconds that a new ledger looks back. No index is deleted earlier after its last line.
 LOOK_BACK = 3_000_000
 # Reports in one answer, and ranges in one query. A search service takes 1,024 clauses.
 PAGE, RANGES = 100, 200
-# All that a wrong answer can cause.
-FAILURES = (OSError, ValueError, LookupError, TypeError)
-
-
-def all_of(*conditions: object) -> Dict[str, Any]:
-    return {"bool": {"filter": conditions}}
 
 
 def offsets(first: int, last: int) -> Dict[str, Any]:
@@ -44,9 +36,8 @@ def offsets(first: int, last: int) -> Dict[str, Any]:
 
 class Work:
     def __init__(self, settings: Dict[str, Any], timeout: int = TIMEOUT) -> None:
-        self.client = Client(Access.of_settings(settings), timeout, largest=64 << 20)
+        self.index = LineIndex(Client(Access.of_settings(settings), timeout, largest=64 << 20), settings["index"])
         self.path: str = settings["ledger"]
-        self.indices = settings["index"] + "-2*.*.*"
         self.only_host: Optional[str] = settings.get("only_host")
         self.kept: int = settings["kept"]
         self.grace: int = GRACE + settings["refresh"]
@@ -78,27 +69,13 @@ class Work:
             json.dump(asdict(self.ledger), file)
         os.replace(self.path + ".new", self.path)
 
-    def search(self, body: Dict[str, Any]) -> Any:
-        path = f"/{self.indices}/_search?allow_partial_search_results=false"
-        answer = self.client.call("POST", path, body, repeatable=True).json()
-        if answer["timed_out"] or answer["_shards"]["failed"]:
-            raise NoAnswer("a part of the index does not answer")
-        return answer
-
-    def clock(self) -> int:
-        """The bound of a range of dates shows the clock that stamps arrivals. Without an index there is none."""
-        clock = {"date_range": {"field": "arrived", "ranges": [{"from": "now"}]}}
-        answer = self.search({"size": 0, "query": {"term": {"file_id": ""}}, "aggs": {"clock": clock}})
-        has_index = "aggregations" in answer
-        return int(answer["aggregations"]["clock"]["buckets"][0]["from"] if has_index else time.time() * 1000)
-
     def update(self) -> int:
         """Returns the time before which a report must have arrived for its lines to be due."""
-        now, ledger = self.clock(), self.ledger
+        now, ledger = self.index.clock(), self.ledger
         oldest, due = now - max(self.kept, 3 * self.grace), now - self.grace
         # A report can be searched only some time after its arrival. One that takes even longer leaves a gap.
         since = max(min(ledger.read_until, now) - self.grace, oldest) if ledger.read_until else now - LOOK_BACK
-        wanted: List[object] = [{"range": {"arrived": {"gte": since, "format": "epoch_millis"}}}]
+        wanted: List[object] = [arrived_since(since)]
         for name, shipper in ledger.shippers.items():
             of_host = {"term": {"host": host_of(name)}}
             wanted += [all_of(of_host, offsets(gap.first, gap.last)) for gap in shipper.gaps[-10:]]
@@ -123,7 +100,7 @@ class Work:
             "_source": ["report"],
         }
         while True:
-            hits = self.search(search)["hits"]["hits"]
+            hits = self.index.search(search)["hits"]["hits"]
             for hit in hits:
                 arrived, host, _ = hit["sort"]
                 try:
@@ -148,7 +125,7 @@ class Work:
     def count_distinct(self, entries: List[Entry]) -> None:
         ranges = [all_of({"term": {"file_id": one.id}}, offsets(one.start, one.end - 1)) for one in entries]
         by_file = {"terms": {"field": "file_id", "size": len(entries), "execution_hint": "map"}}
-        answer = self.search({"size": 0, "query": {"bool": {"should": ranges}}, "aggs": {"files": by_file}})
+        answer = self.index.search({"size": 0, "query": {"bool": {"should": ranges}}, "aggs": {"files": by_file}})
         buckets = answer["aggregations"]["files"]["buckets"] if "aggregations" in answer else []
         found = {bucket["key"]: bucket["doc_count"] for bucket in buckets}
         for entry in entries:

@@ -1,8 +1,8 @@
-//! Queries that are valid in Lucene's syntax, and don't mean what their writer expects.
+//! Queries for lines, in Lucene's syntax: their fields, and forms that don't mean what their writer expects.
 
-use crate::cli::error::CliError;
-use crate::inventory::visible;
 use regex_lite::Regex;
+use serde::Serialize;
+use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
 static ESCAPED_CHARACTER: LazyLock<Regex> = LazyLock::new(|| pattern(r"(?s)\\."));
@@ -54,10 +54,10 @@ impl ClauseGroup {
 }
 
 /// The structure of a query, as far as it can be read. The store judges its syntax.
-#[derive(Default)]
-pub(super) struct QueryOutline {
+#[derive(Debug, Default)]
+pub struct QueryOutline {
     /// It has words without a field, which are searched in the text of lines.
-    pub(super) searches_text: bool,
+    pub searches_text: bool,
     /// Lucene has no precedence: beside a clause that is required, those of an OR select nothing.
     mixes_or: bool,
     joins_paths: bool,
@@ -66,7 +66,8 @@ pub(super) struct QueryOutline {
 }
 
 impl QueryOutline {
-    pub(super) fn of(query: &str) -> Self {
+    /// Reads a query.
+    pub fn of(query: &str) -> Self {
         let without_escapes = ESCAPED_CHARACTER.replace_all(query, "_");
         let without_literals = LITERAL.replace_all(&without_escapes, " ${1}_ ");
         let plain = COLON.replace_all(&without_literals, ":");
@@ -110,34 +111,80 @@ impl QueryOutline {
         outline
     }
 
-    pub(super) fn check(&self) -> Result<(), CliError> {
-        if let Some(meant) = &self.meant_comparison {
+    /// Why the query would give another answer than its writer expects.
+    pub fn mistake(&self) -> Option<QueryMistake> {
+        let (says, help) = if let Some(meant) = &self.meant_comparison {
             let help = format!("write '{meant}', or put the text into double quotes to search for its words");
-            return Err(CliError::with_help("a comparison needs a colon after its field", visible(&help)));
+            ("a comparison needs a colon after its field", help)
+        } else if self.joins_paths {
+            let help = r#"put each path into double quotes, as in '"/cart" OR "/pay"'"#;
+            ("the text between two slashes would be a regular expression", help.to_owned())
+        } else if self.mixes_or {
+            let help = "add brackets, as in '(timeout OR refused) source:app' or 'timeout OR (NOT source:app)'. \
+                 A text with slashes, square brackets or quotes is several terms; put all of it into double quotes";
+            ("the query is ambiguous: it has OR beside AND, NOT or a further term", help.to_owned())
+        } else {
+            return None;
+        };
+        Some(QueryMistake { says, help })
+    }
+}
+
+/// What is wrong with a query, and what to write.
+#[derive(Debug, Serialize)]
+pub struct QueryMistake {
+    /// What is wrong.
+    pub says: &'static str,
+    /// What to write. It may quote the query.
+    pub help: String,
+}
+
+/// The fields in a query of Lucene's syntax.
+pub fn query_fields(query: &str) -> BTreeSet<String> {
+    let mut names = BTreeSet::new();
+    let (mut word, mut has_word_ended, mut is_name) = (String::new(), false, false);
+    let mut rest = query.chars().chain([' ']);
+    while let Some(character) = rest.next() {
+        let ends_word = character.is_whitespace() || "()!^~\"/[{".contains(character);
+        if ends_word && is_name && !word.is_empty() {
+            names.insert(std::mem::take(&mut word));
+            is_name = false;
         }
-        if self.joins_paths {
-            return Err(CliError::with_help(
-                "the text between two slashes would be a regular expression",
-                r#"put each path into double quotes, as in '"/cart" OR "/pay"'"#,
-            ));
+        if has_word_ended && !ends_word && character != ':' {
+            word.clear();
         }
-        if self.mixes_or {
-            return Err(CliError::with_help(
-                "the query is ambiguous: it has OR beside AND, NOT or a further term",
-                "add brackets, as in '(timeout OR refused) source:app' or 'timeout OR (NOT source:app)'. \
-                 A text with slashes, square brackets or quotes is several terms; put all of it into double quotes",
-            ));
+        has_word_ended = ends_word;
+        match character {
+            '\\' => word.extend(rest.next()),
+            '"' | '/' => skip_to(&[character], &mut rest),
+            '[' | '{' => skip_to(&[']', '}'], &mut rest),
+            ':' => {
+                is_name = word == "_exists_";
+                names.extend(Some(std::mem::take(&mut word)).filter(|name| !is_name && !name.is_empty()));
+            }
+            '+' | '-' if word.is_empty() => {}
+            _ if ends_word => {}
+            _ => word.push(character),
         }
-        Ok(())
+        is_name &= character != '"';
+    }
+    names
+}
+
+fn skip_to(ends: &[char], rest: &mut impl Iterator<Item = char>) {
+    while let Some(character) = rest.next().filter(|character| !ends.contains(character)) {
+        if character == '\\' {
+            rest.next();
+        }
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::QueryOutline;
+    use super::{QueryOutline, query_fields};
 
     fn is_refused(query: &str) -> bool {
-        QueryOutline::of(query).check().is_err()
+        QueryOutline::of(query).mistake().is_some()
     }
 
     #[test]
@@ -197,6 +244,18 @@ mod tests {
         for (query, expected) in [("a", true), (r#"x:a ("b: c")"#, true), ("x:(a OR (b)) NOT y:c", false), ("", false)]
         {
             assert_eq!(QueryOutline::of(query).searches_text, expected, "{query}");
+        }
+    }
+
+    #[test]
+    fn only_the_fields_of_a_query_are_taken_for_fields() {
+        for (query, expected) in [
+            ("timeout -level:INFO +(host : a OR !typed.user-id:>=5)", "host level typed.user-id"),
+            (r#""a: \" b:c" d\:e /f:g/ arrived:[2026-01-01T10:00:00Z TO *} x:y"#, "arrived x"),
+            (r"(_exists_:level) word typed.\*:5", "level typed.*"),
+            ("\"open: ", ""),
+        ] {
+            assert_eq!(Vec::from_iter(query_fields(query)).join(" "), expected, "{query}");
         }
     }
 }

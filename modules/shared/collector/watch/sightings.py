@@ -1,0 +1,60 @@
+"""When the index has last got a heartbeat of each host, and a line of each watched source.
+
+Times are milliseconds by the index's clock.
+"""
+
+from dataclasses import dataclass, field
+from typing import Any, Dict, List
+
+from ledger import host_of
+
+Sender = Dict[str, Any]
+
+
+def source_key(host: str, source: str) -> str:
+    return f"{source}@{host}"
+
+
+@dataclass
+class Sightings:
+    read_until: int = 0
+    # By host: when its newest heartbeat in the index was written.
+    heartbeats: Dict[str, int] = field(default_factory=dict)
+    # By `source_key`: when its last line has arrived.
+    lines: Dict[str, int] = field(default_factory=dict)
+
+    @classmethod
+    def of_saved(cls, saved: Dict[str, Any]) -> "Sightings":
+        heartbeats, lines = ({key: int(time) for key, time in saved[part].items()} for part in ("heartbeats", "lines"))
+        return cls(int(saved["read_until"]), heartbeats, lines)
+
+    def expect(self, senders: List[Sender], since: int, now: int) -> None:
+        """Keeps only what is declared, before the index is read from `since` on.
+
+        A time that was not read counts as one with lines, and so does the time before a source was declared.
+        """
+        unread_until = since if self.read_until < since else 0
+
+        def known(times: Dict[str, int], key: str) -> int:
+            # The clock may have been set back.
+            return min(max(times.get(key, now), unread_until), now)
+
+        hosts = [host_of(one["name"]) for one in senders if one["has_heartbeats"]]
+        keys = [source_key(host_of(one["name"]), source["name"]) for one in senders for source in one["sources"]]
+        # A new host is given no time: an instance that has just begun to watch would hide what the others know.
+        self.heartbeats = {host: min(self.heartbeats.get(host, since), now) for host in hosts}
+        self.lines = {key: known(self.lines, key) for key in keys}
+
+    def saw_heartbeat(self, host: str, written: int, arrived: int) -> None:
+        if host in self.heartbeats:
+            # The clock of its host may be ahead.
+            self.heartbeats[host] = max(self.heartbeats[host], min(written, arrived))
+
+    def saw_line(self, host: str, source: str, arrived: int) -> None:
+        key = source_key(host, source)
+        if key in self.lines:
+            self.lines[key] = max(self.lines[key], arrived)
+
+    def quiet_for(self, host: str, source: str) -> int:
+        """Lines of the time after a host's newest heartbeat may still be on their way."""
+        return self.heartbeats.get(host, self.read_until) - self.lines[source_key(host, source)]

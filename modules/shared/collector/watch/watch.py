@@ -1,0 +1,189 @@
+"""Searches the index beside the Collector, and publishes the metrics of the alerts about lines."""
+
+import json
+import logging
+import os
+import shlex
+import time
+from collections import defaultdict
+from dataclasses import asdict
+from threading import Event
+from typing import Any, Dict, Iterator, List, Set, Tuple
+
+from findings import of_shipper
+from http_client import Access, Client
+from ledger import Ledger, host_of
+from line_index import FAILURES, GRACE, LineIndex, all_of, arrived_since
+from metrics_file import Metric, publish
+from sightings import Sender, Sightings
+
+# Seconds between two rounds, and for one request.
+EVERY, TIMEOUT = 10, 30
+# Seconds for which the last result stands while rounds fail, so that one failure ends no alert.
+RESULT_STANDS = 60
+HOUR = 3_600_000
+# Most milliseconds that a round reads after a pause.
+LONGEST_READ = HOUR
+# Milliseconds after which the audit's ledger is too old to be believed.
+LEDGER_STANDS = 300_000
+# The label `what` of the metric that says whether a search has worked.
+FLOW, FILES = "heartbeats and sources", "the lines of files"
+
+
+def newest(name: str) -> Dict[str, Any]:
+    return {"max": {"field": name}}
+
+
+def by_value(name: str, values: List[str], inner: Dict[str, Any]) -> Dict[str, Any]:
+    return {"terms": {"field": name, "include": values, "size": len(values)}, "aggs": inner}
+
+
+def buckets(answer: Dict[str, Any], name: str) -> List[Dict[str, Any]]:
+    """Without an index an answer has no aggregations."""
+    return list(answer["aggregations"][name]["buckets"]) if "aggregations" in answer else []
+
+
+def command_for(alert: Dict[str, Any]) -> str:
+    """The command that shows the lines of an alert. By itself it searches the last hour."""
+    since = ["--since", alert["in_words"]] if alert["within"] > HOUR else []
+    end_of_options = ["--"] if alert["lines"].startswith("-") else []
+    return " ".join(["esplan", "lines", *since, *end_of_options, shlex.quote(alert["lines"])])
+
+
+class Work:
+    def __init__(self, settings: Dict[str, Any]) -> None:
+        self.settings = settings
+        self.index = LineIndex(Client(Access.of_settings(settings), TIMEOUT), settings["index"])
+        self.grace: int = GRACE + settings["refresh"]
+        self.path = os.path.join(settings["data"], "sightings.json")
+        self.sightings = Sightings()
+        # By `what`: the last result with its time, and the last failure that was logged.
+        self.results: Dict[str, Tuple[float, List[Metric]]] = {}
+        self.failures: Dict[str, str] = {}
+
+    def prepare(self) -> None:
+        try:
+            with open(self.path, encoding="utf-8") as file:
+                self.sightings = Sightings.of_saved(json.load(file))
+        except FileNotFoundError:
+            pass
+        except (*FAILURES, AttributeError) as error:
+            logging.error("%s can't be read, so quiet sources are timed anew: %s", self.path, error)
+
+    def run(self, ended: Event) -> None:
+        while not ended.is_set():
+            try:
+                publish(self.settings["run"], self.round())
+                self.save()
+            except FAILURES as error:
+                self.log_once("metrics", f"the metrics of lines can't be written: {error}")
+            ended.wait(EVERY)
+
+    def save(self) -> None:
+        with open(self.path + ".new", "w", encoding="utf-8") as file:
+            json.dump(asdict(self.sightings), file)
+        os.replace(self.path + ".new", self.path)
+
+    def log_once(self, what: str, message: str) -> None:
+        if self.failures.get(what) != message:
+            logging.error("%s", message)
+        self.failures[what] = message
+
+    def round(self) -> List[Metric]:
+        with open(self.settings["watched"], encoding="utf-8") as file:
+            watched = json.load(file)
+        metrics = self.attempt(FLOW, self.of_flow(watched["senders"], watched["late_after"]))
+        searches = {f"the alert {alert['name']}": self.of_alert(alert) for alert in watched["alerts"]}
+        searches[FILES] = self.of_files([one["name"] for one in watched["senders"] if one["is_audited"]])
+        for what, search in searches.items():
+            # An index that does not answer is one cause, and is not asked further.
+            metrics += self.standing(what) if FLOW in self.failures else self.attempt(what, search)
+        return [(name, {**labels, "store": self.settings["store"]}, value) for name, labels, value in metrics]
+
+    def attempt(self, what: str, search: Iterator[Metric]) -> List[Metric]:
+        try:
+            self.results[what] = time.monotonic(), [*search, ("lines_watched", {"what": what}, 1)]
+            self.failures.pop(what, None)
+        except FAILURES as error:
+            self.log_once(what, f"the index can't be searched for {what}: {error}")
+        return self.standing(what) or [("lines_watched", {"what": what}, 0)]
+
+    def standing(self, what: str) -> List[Metric]:
+        read_at, metrics = self.results.get(what, (0.0, []))
+        return list(metrics) if time.monotonic() - read_at < RESULT_STANDS else []
+
+    def of_flow(self, senders: List[Sender], late_after: int) -> Iterator[Metric]:
+        now = self.index.clock()
+        self.read_arrivals(senders, late_after, now)
+        any_line = self.index.search({"size": 0, "terminate_after": 1, "query": arrived_since(now - late_after)})
+        yield "lines_arrive", {}, int(any_line["hits"]["total"]["value"] > 0)
+        for host, written in self.sightings.heartbeats.items():
+            yield "heartbeat_overdue_seconds", {"sender": host}, (now - written - late_after) / 1000
+        blocked = self.blocked_sources(senders)
+        for sender in senders:
+            host = host_of(sender["name"])
+            for source in (one for one in sender["sources"] if (host, one["name"]) not in blocked):
+                overdue = self.sightings.quiet_for(host, source["name"]) - source["quiet_after"]
+                labels = {"sender": host, "source": source["name"], "after": source["in_words"]}
+                yield "source_overdue_seconds", labels, overdue / 1000
+
+    def read_arrivals(self, senders: List[Sender], late_after: int, now: int) -> None:
+        sightings = self.sightings
+        last_round = min(sightings.read_until or now, now)
+        since = min(max(last_round - self.grace, now - LONGEST_READ), now - late_after - self.grace)
+        sightings.expect(senders, since, now)
+        if sightings.heartbeats:
+            times = {"written": newest("heartbeat.written"), "arrived": newest("arrived")}
+            query = all_of(arrived_since(since), {"exists": {"field": "heartbeat.written"}})
+            hosts = by_value("host", list(sightings.heartbeats), times)
+            for host in buckets(self.index.search({"size": 0, "query": query, "aggs": {"hosts": hosts}}), "hosts"):
+                sightings.saw_heartbeat(host["key"], int(host["written"]["value"]), int(host["arrived"]["value"]))
+        hosts_by_source = defaultdict(list)
+        for sender in senders:
+            for source in sender["sources"]:
+                hosts_by_source[source["name"]].append(host_of(sender["name"]))
+        for name, names in hosts_by_source.items():
+            query = all_of(arrived_since(since), {"term": {"source": name}})
+            hosts = by_value("host", names, {"arrived": newest("arrived")})
+            for host in buckets(self.index.search({"size": 0, "query": query, "aggs": {"hosts": hosts}}), "hosts"):
+                sightings.saw_line(host["key"], name, int(host["arrived"]["value"]))
+        sightings.read_until = now
+
+    def ledger(self) -> Ledger:
+        with open(os.path.join(self.settings["data"], "ledger.json"), encoding="utf-8") as file:
+            ledger = Ledger.of_saved(json.load(file))
+        if self.sightings.read_until - ledger.read_until > LEDGER_STANDS:
+            raise ValueError("the audit makes no progress")
+        return ledger
+
+    def blocked_sources(self, senders: List[Sender]) -> Set[Tuple[str, str]]:
+        """The hosts and sources with a file that can't be read or sent. They are not quiet, and have another alert."""
+        audited = [one["name"] for one in senders if one["is_audited"] and one["sources"]]
+        try:
+            shippers = self.ledger().shippers if audited else {}
+        except FAILURES:
+            # `of_files` reports it.
+            return set()
+        known = (name for name in audited if name in shippers)
+        return {(host_of(name), source) for name in known for source, _, _ in shippers[name].latest.obstacles}
+
+    def of_files(self, shippers: List[str]) -> Iterator[Metric]:
+        """A shipper without any report has not started yet, or its heartbeats are late."""
+        ledger = self.ledger() if shippers else Ledger()
+        faults: Dict[str, Set[str]] = defaultdict(set)
+        for name in (name for name in shippers if name in ledger.shippers):
+            findings = of_shipper(host_of(name), ledger.shippers[name], ledger.read_until - self.grace)
+            faults[host_of(name)].update(one.path for one in findings if one.kind != "note")
+        for host, paths in faults.items():
+            yield "files_incomplete", {"sender": host}, len(paths)
+
+    def of_alert(self, alert: Dict[str, Any]) -> Iterator[Metric]:
+        """The query means what it does for `esplan lines`."""
+        typed = {"query_string": {"query": alert["lines"], "default_field": "message", "default_operator": "AND"}}
+        recent = {"range": {"arrived": {"gte": f"now-{alert['within'] // 1000}s"}}}
+        query = {"bool": {"filter": [recent, typed], "must_not": {"term": {"source": "heartbeat"}}}}
+        count = self.index.search({"size": 0, "track_total_hits": True, "query": query})["hits"]["total"]["value"]
+        labels = {"name": alert["name"], "lines": alert["lines"], "within": alert["in_words"]}
+        labels["command"] = command_for(alert)
+        yield "lines_matching", labels, count
+        yield "lines_allowed", labels, alert["above"]

@@ -1,0 +1,149 @@
+"""What an indexer publishes of the lines in the index. tests/live/unattended.rs sends the same searches to a real one."""
+
+import json
+import logging
+import tempfile
+import unittest
+from dataclasses import asdict
+from pathlib import Path
+from unittest import mock
+
+import programs  # noqa: F401
+from http_client import NoAnswer, Refused
+from ledger import Ledger, Report, ShipperLedger
+from watch import Work, command_for
+
+MINUTE, HOUR = 60_000, 3_600_000
+AUDIT = {"name": "audit", "quiet_after": 6 * HOUR, "in_words": "6h"}
+ERRORS = {"name": "Errors", "lines": "level:ERROR", "above": 5, "within": 5 * MINUTE, "in_words": "5m"}
+
+
+class IndexStandIn:
+    """Knows the last heartbeat and the last line of each host, and shows them to a search whose time has their arrival."""
+
+    def __init__(self):
+        self.now, self.is_down = 1000 * HOUR, False
+        self.heartbeats, self.lines = {}, {}
+
+    def clock(self):
+        if self.is_down:
+            raise NoAnswer("it is down")
+        return self.now
+
+    def search(self, body):
+        self.clock()
+        if "aggs" not in body:
+            if "level:(" in json.dumps(body):
+                raise Refused(400, "Failed to parse query")
+            return {"hits": {"total": {"value": 7}}}
+        in_time, kind = body["query"]["bool"]["filter"]
+        known = self.heartbeats if "exists" in kind else self.lines
+        buckets = [
+            {"key": host, "written": {"value": written}, "arrived": {"value": arrived}}
+            for host, (written, arrived) in known.items()
+            if arrived >= in_time["range"]["arrived"]["gte"]
+        ]
+        return {"aggregations": {"hosts": {"buckets": buckets}}}
+
+
+class Watch(unittest.TestCase):
+    def setUp(self):
+        folder = tempfile.TemporaryDirectory()
+        self.addCleanup(folder.cleanup)
+        self.folder, self.index = Path(folder.name), IndexStandIn()
+        clock = mock.patch("time.monotonic", lambda: self.index.now / 1000)
+        clock.start()
+        self.addCleanup(clock.stop)
+        logging.disable()
+        self.addCleanup(logging.disable, logging.NOTSET)
+        self.declare()
+        self.restart()
+
+    def declare(self, alerts=(), **sender):
+        senders = [{"name": "shipper@app1", "has_heartbeats": True, "is_audited": False, "sources": [AUDIT], **sender}]
+        (self.folder / "watched.json").write_text(json.dumps({"late_after": 35_000, "alerts": alerts, "senders": senders}))
+
+    def restart(self):
+        settings = {"endpoints": [], "index": "lines", "store": "lines-*", "refresh": 5000, "data": str(self.folder)}
+        self.work = Work({**settings, "watched": self.folder / "watched.json"})
+        self.work.index = self.index
+        self.work.prepare()
+
+    def after(self, time, heartbeat_age=0, has_line=False):
+        """Lets time pass in rounds of at most 10 minutes, and returns the last metrics. `None` is no heartbeat."""
+        for step in [10 * MINUTE] * (time // (10 * MINUTE)) + [time % (10 * MINUTE)]:
+            self.index.now += step
+            if heartbeat_age is not None:
+                self.index.heartbeats["app1"] = self.index.now - heartbeat_age, self.index.now
+            if has_line:
+                self.index.lines["app1"] = 0, self.index.now
+            metrics = self.work.round()
+            self.work.save()
+        return {labels.get("what", name): value for name, labels, value in metrics}
+
+    def test_a_source_is_quiet_after_its_time_also_across_a_restart(self):
+        self.after(HOUR, has_line=True)
+        self.assertEqual(self.after(5 * HOUR)["source_overdue_seconds"], -3600)
+        self.restart()
+        self.assertEqual(self.after(2 * HOUR)["source_overdue_seconds"], 3600)
+        self.assertEqual(self.after(MINUTE, has_line=True)["source_overdue_seconds"], -6 * 3600)
+
+    def test_a_source_that_never_had_a_line_is_timed_from_its_declaration(self):
+        self.assertLess(self.after(0)["source_overdue_seconds"], 0)
+        self.assertEqual(self.after(7 * HOUR)["source_overdue_seconds"], 3600)
+
+    def test_an_outage_makes_heartbeats_late_and_no_source_quiet(self):
+        self.after(HOUR, has_line=True)
+        metrics = self.after(8 * HOUR, heartbeat_age=None)
+        self.assertEqual(metrics["heartbeat_overdue_seconds"], 8 * 3600 - 35)
+        self.assertLess(metrics["source_overdue_seconds"], 0)
+
+    def test_a_host_without_heartbeats_is_timed_by_the_clock(self):
+        self.declare(has_heartbeats=False)
+        self.after(0)
+        metrics = self.after(7 * HOUR, heartbeat_age=None)
+        self.assertEqual((metrics["source_overdue_seconds"], metrics.get("heartbeat_overdue_seconds")), (3600, None))
+
+    def test_a_time_that_was_not_read_makes_no_source_quiet(self):
+        self.after(HOUR, has_line=True)
+        self.index.now += 9 * HOUR
+        self.assertEqual(self.after(0)["source_overdue_seconds"], -5 * 3600)
+
+    def test_old_heartbeats_that_arrive_are_late(self):
+        self.after(0)
+        self.assertEqual(self.after(HOUR, heartbeat_age=5 * MINUTE)["heartbeat_overdue_seconds"], 265)
+
+    def test_a_clock_that_is_ahead_hides_no_outage(self):
+        self.after(0, heartbeat_age=-HOUR)
+        self.assertEqual(self.after(MINUTE, heartbeat_age=None)["heartbeat_overdue_seconds"], 25)
+
+    def test_a_host_that_never_had_a_heartbeat_is_late(self):
+        self.assertGreater(self.after(0, heartbeat_age=None)["heartbeat_overdue_seconds"], 0)
+
+    def test_an_index_that_does_not_answer_is_one_fault_and_no_count(self):
+        self.declare([ERRORS])
+        self.after(0)
+        self.index.is_down = True
+        self.assertEqual(self.after(20_000)["lines_matching"], 7)
+        self.assertEqual(self.after(MINUTE), {"heartbeats and sources": 0})
+
+    def test_a_wrong_query_is_named_and_stops_no_other(self):
+        self.declare([{**ERRORS, "name": "Wrong", "lines": "level:("}, ERRORS])
+        metrics = self.after(0)
+        self.assertEqual((metrics["the alert Wrong"], metrics["the alert Errors"], metrics["lines_allowed"]), (0, 1, 5))
+
+    def test_a_file_that_cannot_be_read_is_incomplete_and_its_source_not_quiet(self):
+        self.declare(is_audited=True)
+        self.assertEqual(self.after(0)["the lines of files"], 0)
+        report = Report("shipper", 1, 1, 1, {}, [["audit", "/a.log", "can't be read"]], [], self.index.now)
+        ledger = Ledger(self.index.now, {"shipper@app1": ShipperLedger(report, 1)})
+        (self.folder / "ledger.json").write_text(json.dumps(asdict(ledger)))
+        metrics = self.after(0)
+        self.assertEqual((metrics["files_incomplete"], metrics.get("source_overdue_seconds")), (1, None))
+        metrics = self.after(HOUR)
+        self.assertEqual((metrics["the lines of files"], metrics.get("files_incomplete")), (0, None))
+
+    def test_the_command_of_an_alert_can_be_pasted(self):
+        self.assertEqual(command_for(ERRORS), "esplan lines level:ERROR")
+        daily = {"lines": "-a it's", "within": 24 * HOUR, "in_words": "1d"}
+        self.assertEqual(command_for(daily), """esplan lines --since 1d -- '-a it'"'"'s'""")

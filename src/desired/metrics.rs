@@ -73,7 +73,8 @@ pub(super) fn monitored(
         with_alerts.insert(&module.name.value);
     }
     let with_alerts = with_alerts.into_iter().filter_map(|name| modules.get(name));
-    let alerts: Vec<Json> = with_alerts.flat_map(|module| alerts_of(module, drafts)).collect();
+    let mut alerts: Vec<Json> = with_alerts.flat_map(|module| alerts_of(module, drafts)).collect();
+    drop_repeated(&mut alerts);
     let ca: Vec<&str> = authorities.iter().map(|pem| pem.trim_end()).collect();
     let value = SharedValue::new(&json!({ "targets": targets, "alerts": alerts, "ca": ca.join("\n") }));
     let context =
@@ -141,6 +142,15 @@ fn alerts_of(module: &Module, drafts: &BTreeMap<InstanceId, InstanceDraft<'_>>) 
         alerts.extend(names.into_iter().map(|name| alert(&module.name.value, rule, name)));
     }
     alerts
+}
+
+/// An alert whose query does not select the instances of its module is about the platform. Several modules may include it.
+fn drop_repeated(alerts: &mut Vec<Json>) {
+    let mut known = BTreeSet::new();
+    alerts.retain(|alert| {
+        let query = alert["query"].to_string();
+        query.contains("$module") || known.insert((alert["name"].to_string(), query))
+    });
 }
 
 /// The names in the value of a `named` parameter.

@@ -11,6 +11,7 @@ includeObjectNames:
   - "kafka.server:type=BrokerTopicMetrics,name=BytesInPerSec,topic=*"
   - "kafka.server:type=BrokerTopicMetrics,name=BytesOutPerSec,topic=*"
   - "kafka.server:type=BrokerTopicMetrics,name=MessagesInPerSec,topic=*"
+  - "kafka.server:type=KafkaRequestHandlerPool,name=BrokerRequestHandlerAvgIdlePercent"
   - "kafka.server:type=KafkaRequestHandlerPool,name=RequestHandlerAvgIdlePercent"
   - "kafka.server:type=ReplicaManager,name=*"
 rules:

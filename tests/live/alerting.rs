@@ -3,7 +3,7 @@
 use crate::lab::{Lab, record, signal, until};
 use crate::look;
 use crate::machines::Machines;
-use crate::metrics::instances_with;
+use crate::metrics::{instances_with, provide_prometheus};
 use crate::secured::ca;
 use crate::secured_search::{OPS, PATIENCE, SearchClient, write_files};
 use crate::webhook::Webhook;
@@ -15,7 +15,7 @@ use std::collections::BTreeSet;
 const CLUSTER: &str = r#"
 cluster "{cluster}" { user "es_cluster"; supervisor "supervisord"; }
 versions {
-    supervisord "4.3.0"; jdk "17.0.9"; kafka "4.4.0"; prometheus "2.42.0"; alertmanager "0.25.0"
+    supervisord "4.3.0"; jdk "17.0.9"; kafka "4.4.0"; prometheus "3.16.0"; alertmanager "0.35.1"
     opensearch "2.19.4" { plugin "opensearch-security" "2.19.4.0"; }
 }
 rollout { canary 1 soak="1s"; batch 1; on-failure "stop"; }
@@ -72,6 +72,7 @@ fn failures_reach_a_webhook_and_a_rollout_does_not() {
 }
 
 fn converge(lab: &Lab) {
+    provide_prometheus(lab);
     lab.esplan(&["lock"]).expect(0);
     lab.esapply(&[]).expect(0);
     let (status, answer) =
@@ -82,6 +83,7 @@ fn converge(lab: &Lab) {
         ("elasticsearch_cluster_health_status", 2),
         ("kafka_controller_kafkacontroller_activecontrollercount", 1),
         ("kafka_server_replicamanager_underreplicatedpartitions", 2),
+        ("kafka_server_kafkarequesthandlerpool_brokerrequesthandleravgidlepercent", 2),
     ];
     for (query, instances) in collected {
         until(query, PATIENCE, || instances_with(lab, query).len() == instances);

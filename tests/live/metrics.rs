@@ -1,23 +1,25 @@
-//! Real Prometheus with the exporters that need no Java, and the rules of all modules under `promtool`.
+//! Real Prometheus and Alertmanager with the exporters that need no Java, and the rules of all modules under `promtool`.
 
-use crate::lab::{Lab, until};
+use crate::lab::{Lab, signal, until};
 use crate::look;
 use crate::secured::ca;
-use crate::secured_search::put;
+use crate::secured_search::{PATIENCE, put};
+use crate::webhook::Webhook;
 use es_cluster::cases::made_up_lock;
 use es_cluster::cli::files::DiskFiles;
 use es_cluster::config::KnownModules;
 use es_cluster::desired::expand;
 use es_cluster::model::Digest;
+use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{Command, Stdio};
 use std::time::Duration;
 
 const CLUSTER: &str = r#"
 cluster "{cluster}" { user "es_cluster"; supervisor "supervisord"; }
-versions { supervisord "4.3.0"; prometheus "2.42.0"; redis "7.0.15"; nginx "1.22.1"; memcached "1.6.18"; }
+versions { supervisord "4.3.0"; prometheus "3.16.0"; redis "7.0.15"; nginx "1.22.1"; memcached "1.6.18"; }
 rollout { canary 1 soak="0s"; batch 1; on-failure "rollback"; }
 hosts { "node[1-2]" address="{network}.[1-2]" transport="local"; }
 secrets { secret "ca-key" "ca.key" from="file"; secret "word" "word" from="file"; }
@@ -32,10 +34,40 @@ roles {
 
 const ONLY_PROMETHEUS: &str = r#"
 cluster "{cluster}" { supervisor "systemd"; }
-versions { prometheus "2.42.0"; node-exporter "1.5.0"; }
+versions { prometheus "{version}"; node-exporter "1.5.0"; }
 hosts { node1 address="{network}.1"; }
 roles { prometheus on="node1"; node-exporter external="{network}.1"; }
 "#;
+
+/// The versions that Debian has.
+const OLD_VERSIONS: &str = r#"prometheus "2.42.0"; alertmanager "0.25.0";"#;
+
+/// The versions that [`provide_prometheus`] builds, for `versions`.
+pub const CURRENT_VERSIONS: &str = r#"prometheus "3.16.0"; alertmanager "0.35.1";"#;
+
+/// The alerts about the state of this machine are off.
+const TWO_OF_EACH: &str = r#"
+cluster "{cluster}" { user "es_cluster"; supervisor "supervisord"; }
+versions { supervisord "4.3.0"; {versions} }
+rollout { canary 1 soak="0s"; batch 1; on-failure "rollback"; }
+hosts { "node[1-2]" address="{network}.[1-2]" transport="local"; }
+roles {
+    alertmanager on="node[1-2]" { webhook "test" url="{webhook}"; group-wait "1s"; group-interval "2s"; }
+    prometheus on="node[1-2]" {
+        interval "5s"; retention "2d"; retention-size "1g"
+        alert "InstanceDown" for="20s"
+        alert "DiskFull" off=#true; alert "DiskOutOfInodes" off=#true; alert "MemoryFull" off=#true
+    }
+}
+"#;
+
+/// Puts the current Prometheus and Alertmanager into `install/`. The first call on a machine builds them, which takes too
+/// long for CI.
+pub fn provide_prometheus(lab: &Lab) {
+    let build = Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/prometheus/build");
+    let built = Command::new(build).arg(lab.controller.join("install")).stdout(Stdio::null()).status();
+    assert!(built.expect("fixtures/prometheus/build").success());
+}
 
 /// The instances that have a sample in the answer to a query to the Prometheus of node1.
 pub fn instances_with(lab: &Lab, query: &str) -> BTreeSet<String> {
@@ -50,9 +82,10 @@ fn until_from(lab: &Lab, query: &str, instances: &[&str]) {
 }
 
 #[test]
-#[ignore = "unpacks seven programs"]
+#[ignore = "builds Prometheus, and unpacks seven programs"]
 fn secured_services_are_collected_and_new_targets_need_no_restart() {
     let lab = Lab::new("metrics", CLUSTER);
+    provide_prometheus(&lab);
     let authority = ca("internal");
     put(&lab, "ca.pem", &authority.pem());
     put(&lab, "ca.key", &authority.key().serialize_pem());
@@ -91,13 +124,111 @@ fn the_exporter_of_redis_reads_no_key(lab: &Lab) {
     assert!(answer.contains("\nredis_up 1") && !answer.contains("\nredis_key_value"), "{answer}");
 }
 
-/// Unpacks the program from the software that `esplan lock` has fetched.
-fn promtool(lab: &Lab) -> PathBuf {
+#[test]
+#[ignore = "builds Prometheus and Alertmanager, and waits for silences that last two minutes"]
+fn after_an_upgrade_from_debians_versions_an_alert_is_sent_once() {
+    let webhook = Webhook::start("127.0.0.1");
+    let lab = Lab::new("current", &TWO_OF_EACH.replace("{versions}", OLD_VERSIONS).replace("{webhook}", &webhook.url));
+    lab.esplan(&["lock"]).expect(0);
+    lab.esapply(&[]).expect(0);
+    until_from(&lab, "node_time_seconds", &["node-exporter@node1", "node-exporter@node2"]);
+    let old_samples = format!("node_time_seconds&time={}", prometheus(&lab, 1, "query?query=time()")["result"][0]);
+    silence(&lab, "node-exporter@node2");
+
+    upgrade(&lab);
+    assert_eq!(instances_with(&lab, &old_samples).len(), 2, "the samples of the earlier version");
+    until("the end of the run's silences", PATIENCE, || {
+        let silences = alertmanager(&lab, 1, "silences");
+        silences.as_array().expect("a list").iter().filter(|one| one["status"]["state"] == "active").count() == 1
+    });
+    assert_eq!(webhook.heard(), BTreeSet::new(), "the upgrade raises no alert");
+    only_the_alert_without_a_silence_is_sent_and_only_once(&lab, &webhook);
+    errors_are_found_in_the_logs(&lab);
+    webhook.end();
+}
+
+fn prometheus(lab: &Lab, host: u8, path: &str) -> Value {
+    look::json(&lab.address(host), 9090, &format!("/api/v1/{path}"))["data"].take()
+}
+
+fn alertmanager(lab: &Lab, host: u8, path: &str) -> Value {
+    look::json(&lab.address(host), 9193, &format!("/api/v2/{path}"))
+}
+
+fn silence(lab: &Lab, instance: &str) {
+    let silence = json!({
+        "matchers": [{"name": "instance", "value": instance, "isRegex": false}], "createdBy": "test", "comment": "by hand",
+        "startsAt": "2020-01-01T00:00:00Z", "endsAt": "2120-01-01T00:00:00Z",
+    });
+    let answer = look::http("POST", &lab.address(1), 9193, "/api/v2/silences", Some(&silence.to_string()));
+    assert!(matches!(answer, Some((200, _))), "{answer:?}");
+}
+
+fn upgrade(lab: &Lab) {
+    lab.edit(OLD_VERSIONS, CURRENT_VERSIONS);
+    let without_vendor = lab.esplan(&["lock"]).expect(1).text();
+    for way_out in ["write prometheus \"2.42.0\"", "write alertmanager \"0.25.0\""] {
+        assert!(without_vendor.contains(way_out), "{without_vendor}");
+    }
+    provide_prometheus(lab);
+    lab.esplan(&["lock"]).expect(0);
+    let plan = lab.esplan(&[]).expect(0).text();
+    assert!(plan.contains("POINT OF NO RETURN"), "{plan}");
+    lab.esapply(&[]).expect(0);
+    lab.esplan(&["--detailed-exitcode"]).expect(0);
+    for host in [1, 2] {
+        assert_eq!(alertmanager(lab, host, "status")["versionInfo"]["version"], "0.35.1");
+        assert_eq!(prometheus(lab, host, "status/buildinfo")["version"], "3.16.0");
+        assert_eq!(prometheus(lab, host, "status/runtimeinfo")["storageRetention"], "2d or 1GiB");
+    }
+}
+
+/// The silence is from before the upgrade.
+fn only_the_alert_without_a_silence_is_sent_and_only_once(lab: &Lab, webhook: &Webhook) {
+    let frozen = ["node1", "node2"].map(|host| lab.pid("node-exporter", host));
+    for pid in frozen {
+        signal(pid, "STOP");
+    }
+    webhook.until_it_hears("node-exporter@node1 does not answer");
+    for host in [1, 2] {
+        until("the silenced alert", PATIENCE, || alertmanager(lab, host, "alerts?active=false") != json!([]));
+        let earlier = looks_for_sent_alerts(lab, host);
+        until("two more decisions to send", PATIENCE, || looks_for_sent_alerts(lab, host) >= earlier + 2);
+    }
+    let sent: Vec<String> = webhook.firing().iter().map(|alert| alert.labels["instance"].clone()).collect();
+    assert_eq!(webhook.deliveries("InstanceDown"), 1, "{sent:?}");
+    assert_eq!(sent, ["node-exporter@node1"]);
+    for pid in frozen {
+        signal(pid, "CONT");
+    }
+}
+
+/// How often an Alertmanager has looked up whether its cluster has sent a message. It does so before each one.
+fn looks_for_sent_alerts(lab: &Lab, host: u8) -> u64 {
+    let (_, metrics) = look::http("GET", &lab.address(host), 9193, "/metrics", None).expect("an answer");
+    let count = metrics.lines().find_map(|line| line.strip_prefix("alertmanager_nflog_queries_total ")?.parse().ok());
+    count.expect("a counter")
+}
+
+fn errors_are_found_in_the_logs(lab: &Lab) {
+    for role in ["prometheus", "alertmanager"] {
+        let file = lab.prefix("node1").join(format!("conf/{role}/current/{role}.yml"));
+        fs::write(file, "misspelt: 1\n").expect("its configuration");
+        signal(lab.pid(role, "node1"), "HUP");
+        let errors = || lab.esplan(&["logs", &format!("{role}@node1"), "--errors", "--since", "5m"]).expect(0).stdout;
+        until("the error", Duration::from_mins(1), || errors().contains("field misspelt not found"));
+        assert!(!errors().contains("level=INFO"), "{}", errors());
+    }
+}
+
+/// Locks a version of Prometheus, and unpacks its `promtool`, which is at `path` in the software.
+fn promtool(lab: &Lab, version: &str, path: &str) -> PathBuf {
+    lab.edit("{version}", version);
     lab.esplan(&["lock"]).expect(0);
     let mut tar = Command::new("tar");
-    tar.arg("-xf").arg(lab.bundle("prometheus-2.42.0")).args(["--wildcards", "*bin/promtool"]);
+    tar.arg("-xf").arg(lab.bundle(&format!("prometheus-{version}"))).args(["--wildcards", &format!("*{path}")]);
     assert!(tar.current_dir(&lab.controller).status().expect("tar").success());
-    lab.controller.join("bin/promtool")
+    lab.controller.join(path)
 }
 
 /// The files that `esplan metrics` writes for `fixtures/alerts/cluster.kdl`, by name.
@@ -140,5 +271,13 @@ fn the_rules_pass_their_cases(lab: &Lab, promtool: &Path) {
 #[test]
 fn the_rules_of_all_modules_pass_their_cases() {
     let lab = Lab::new("rules", ONLY_PROMETHEUS);
-    the_rules_pass_their_cases(&lab, &promtool(&lab));
+    the_rules_pass_their_cases(&lab, &promtool(&lab, "2.42.0", "bin/promtool"));
+}
+
+#[test]
+#[ignore = "builds Prometheus"]
+fn the_rules_pass_their_cases_in_the_current_version() {
+    let lab = Lab::new("current-rules", ONLY_PROMETHEUS);
+    provide_prometheus(&lab);
+    the_rules_pass_their_cases(&lab, &promtool(&lab, "3.16.0", "promtool"));
 }

@@ -6,6 +6,7 @@ expire.py SETTINGS [--dry-run]
 import json
 import re
 import sys
+import time
 from typing import List
 
 from http_client import Access, Client, Refused
@@ -13,6 +14,8 @@ from http_client import Access, Client, Refused
 # Seconds for one request.
 TIMEOUT = 120
 NOT_FOUND = 404
+# `esapply restore` sets it to the second of the restore.
+RESTORED = "index.routing.allocation.exclude.es_cluster_restored"
 
 
 def own_indices(client: Client, prefix: str, cluster: str) -> List[str]:
@@ -38,11 +41,19 @@ def refresh(client: Client, index: str) -> None:
         raise Refused(answer.status, "its refresh has failed, so it may have new lines; see `esplan status`")
 
 
+def was_restored_within(client: Client, index: str, seconds: int) -> bool:
+    answer = client.call("GET", f"/{index}/_settings?flat_settings=true")
+    try:
+        return int(answer.json()[index]["settings"].get(RESTORED, 0)) > time.time() - seconds
+    except (KeyError, TypeError, ValueError):
+        raise Refused(answer.status, f"its setting {RESTORED} can't be read as a number of seconds") from None
+
+
 def is_expired(client: Client, index: str, keep_seconds: int) -> bool:
     """The service's clock has stamped the lines, so it also judges them. A line without a stamp keeps its index."""
     old = {"range": {"arrived": {"lt": f"now-{keep_seconds}s"}}}
     recent = {"bool": {"must_not": old}}
-    if has_line(client, index, recent):
+    if has_line(client, index, recent) or was_restored_within(client, index, keep_seconds):
         return False
     # A search does not see the lines of the last seconds, and a new index may still wait for its first one.
     refresh(client, index)

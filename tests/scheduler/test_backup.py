@@ -20,6 +20,8 @@ from http_client import Answer, Client
 from snapshots import Failure
 
 SINCE, NOW = 1000, 5000
+MARKER = "/mnt/vault/es_cluster-mounted"
+NO_MARKER = "[[Xq3, 'RemoteTransportException[[search@node2][192.0.2.2:9300]]; nested: NoSuchFileException[/mnt/vault"
 waived = mock.patch.dict("os.environ", ES_CLUSTER_UNSAVED="allow")
 
 
@@ -40,21 +42,31 @@ class StandIn:
         self.present_streams: Dict[str, List[str]] = {}
         self.saved: List[str] = []
         self.refusals: List[str] = []
+        self.snapshot_refusal = ""
         self.changes: List[str] = []
         self.last_body: Any = None
+        self.content = ["logs-1", "logs-2", "es_cluster-jobs", ".opendistro_security"]
+        self.registered = {"es_cluster_since": str(SINCE), "chunk_size": "1g"}
+        self.generation = 4
+        self.has_marker = True
+        # The errors of the next checks of the share, each empty for a success; further ones succeed.
+        self.mount_errors: List[str] = []
 
     def read(self, path: str) -> Any:
         name = path.rsplit("/", 1)[1]
         if path == "/_snapshot/vault":
-            return {"vault": {"settings": {"es_cluster_since": str(SINCE)}}}
+            return {"vault": {"settings": self.registered}}
+        if path == "/_snapshot/es_cluster-mount":
+            return {name: {"settings": {"location": MARKER}}} if self.has_marker else {}
         if path.startswith("/_snapshot/"):
             chosen = {one: state for one, state in self.snapshots.items() if name in (one, "_all")}
-            content = ["logs-1", "logs-2", "es_cluster-jobs", ".opendistro_security"]
-            described = {"indices": content + self.stream_indices, "data_streams": self.streams}
+            described = {"indices": self.content + self.stream_indices, "data_streams": self.streams}
             listed = [{"snapshot": one, "state": state, **described} for one, state in chosen.items()]
             return {"snapshots": listed} if listed else {}
         if name == "metadata":
-            return {"metadata": {"indices": {index: {"state": state} for index, state in self.indices.items()}}}
+            indices = {index: {"state": state} for index, state in self.indices.items()}
+            stored = {"type": "fs", "settings": self.registered, "generation": self.generation}
+            return {"metadata": {"indices": indices, "repositories": {"vault": stored}}}
         streams = [
             {"name": stream, "indices": [{"index_name": index} for index in indices]}
             for stream, indices in self.present_streams.items()
@@ -66,11 +78,19 @@ class StandIn:
         path = target.split("?")[0]
         if method == "GET":
             return Answer(200, json.dumps(self.read(path)))
+        if path == "/_snapshot/es_cluster-mount/_verify":
+            error = self.mount_errors.pop(0) if self.mount_errors else ""
+            return Answer(500, json.dumps({"error": {"reason": error}})) if error else Answer(200, "{}")
         self.changes.append(f"{method} {path.replace('/_snapshot/vault/', '')}")
         self.last_body = body
         if method == "DELETE":
             self.present_streams.pop(path.rsplit("/", 1)[1], None)
-        if method == "PUT":
+        if method == "PUT" and path == "/_snapshot/vault":
+            if body["settings"] != self.registered:
+                self.registered, self.generation = body["settings"], -2
+        elif method == "PUT" and self.snapshot_refusal:
+            return Answer(500, json.dumps({"error": {"reason": self.snapshot_refusal}}))
+        elif method == "PUT":
             self.saved = body.get("indices", [])
             self.snapshots[path.rsplit("/", 1)[1]] = self.next_states.pop(0) if self.next_states else "SUCCESS"
         if path.endswith("_restore") and self.refusals:
@@ -82,6 +102,7 @@ class WithStandIn(unittest.TestCase):
     def setUp(self) -> None:
         self.service = StandIn()
         settings = {"endpoints": [], "repository": "vault", "prefix": "ours-", "keep_seconds": 1000}
+        settings.update(marker=MARKER, role="search")
         self.printed = io.StringIO()
         stack = contextlib.ExitStack()
         self.addCleanup(stack.close)
@@ -89,6 +110,7 @@ class WithStandIn(unittest.TestCase):
         stack.enter_context(mock.patch("time.time", lambda: NOW))
         stack.enter_context(mock.patch("time.sleep"))
         stack.enter_context(contextlib.redirect_stdout(self.printed))
+        stack.enter_context(contextlib.redirect_stderr(self.printed))
         for program in (backup, restore):
             stack.enter_context(mock.patch.object(program, "read_settings", lambda: settings))
 
@@ -105,6 +127,50 @@ class Attempts(WithStandIn):
         with self.assertRaisesRegex(Failure, "is no backup"):
             backup.main(is_dry_run=False)
         self.assertEqual(len(self.service.changes), 3)
+
+    def test_a_refused_snapshot_names_the_next_command(self) -> None:
+        self.service.snapshot_refusal = "No space left on device"
+        with self.assertRaisesRegex(Failure, "No space left on device\n.*esapply run backup"):
+            backup.main(is_dry_run=False)
+
+
+class Shares(WithStandIn):
+    def setUp(self) -> None:
+        super().setUp()
+        self.service.snapshots = dict.fromkeys(["ours-1001", "ours-4500"], "SUCCESS")
+
+    def test_nothing_is_written_or_enabled_while_a_node_lacks_the_share(self) -> None:
+        self.service.mount_errors, self.service.generation = [NO_MARKER], -3
+        with self.assertRaisesRegex(Failure, f"missing on search@node2\n.*mount /mnt/vault; .* mkdir {MARKER}"):
+            backup.main(is_dry_run=False)
+        self.assertEqual(self.service.changes, [])
+
+    def test_nothing_is_written_while_the_share_can_not_be_checked(self) -> None:
+        self.service.mount_errors = ["Stale file handle"] * 9
+        with self.assertRaisesRegex(Failure, "can't check .*: Stale file handle"):
+            backup.main(is_dry_run=False)
+        self.assertEqual(self.service.changes, [])
+
+    def test_a_snapshot_during_which_the_share_went_away_is_no_success(self) -> None:
+        self.service.mount_errors = ["", NO_MARKER]
+        with self.assertRaisesRegex(Failure, "ours-5000 may lack files"):
+            backup.main(is_dry_run=False)
+        self.assertEqual(self.service.changes, ["PUT ours-5000"])
+
+    def test_a_disabled_repository_is_enabled_with_its_settings(self) -> None:
+        self.service.generation = -3
+        backup.main(is_dry_run=True)
+        self.assertEqual(self.service.changes, [])
+        backup.main(is_dry_run=False)
+        self.assertEqual(self.service.changes, ["PUT /_snapshot/vault", "PUT ours-5000", "DELETE ours-1001"])
+        kept = {"es_cluster_since": str(SINCE), "chunk_size": "1g"}
+        self.assertEqual(self.service.registered, {**kept, "es_cluster_enabled": str(NOW)})
+
+    def test_without_a_marker_it_stays_disabled(self) -> None:
+        self.service.generation, self.service.has_marker = -3, False
+        with self.assertRaisesRegex(Failure, "esapply tool search request DELETE /_snapshot/vault, and `esapply`"):
+            backup.main(is_dry_run=False)
+        self.assertEqual(self.service.changes, [])
 
 
 class Retention(WithStandIn):
@@ -148,11 +214,36 @@ class Restores(WithStandIn):
         with self.assertRaisesRegex(Failure, says):
             self.restore(*words)
 
-    def test_a_pattern_leaves_out_the_records_of_jobs_and_accounts(self) -> None:
+    def test_a_pattern_leaves_out_internal_indices_and_names_those_of_dashboards(self) -> None:
+        self.service.content += [".kibana_1", "top_queries-2026.01.01-7"]
+        self.service.indices = {"top_queries-2026.01.01-7": "open"}
         self.restore("*", "--from=ours-2000")
         expected = {"indices": ["logs-1", "logs-2"], "include_global_state": False, "include_aliases": True}
-        self.assertEqual(self.service.last_body, {**expected, "ignore_unavailable": True})
+        marked = {"index_settings": {restore.RESTORED: str(NOW)}}
+        self.assertEqual(self.service.last_body, {**expected, **marked, "ignore_unavailable": True})
         self.assertIn("logs-2 serves 3 documents", self.printed.getvalue())
+        self.assertRegex(self.printed.getvalue(), r"in .kibana_1\. .*restore '.kibana\*' --from ours-2000 --replace")
+        self.refused("top_queries-2026.01.01-7 exists already", "top_queries-*", "--from=ours-2000")
+
+    def test_no_list_is_given_without_the_share(self) -> None:
+        self.service.mount_errors = [NO_MARKER]
+        self.refused("missing on search@node2")
+
+    @mock.patch.dict("os.environ", ES_CLUSTER_LINE_INDICES='["lines"]')
+    def test_a_restore_says_how_its_lines_are_found(self) -> None:
+        self.service.content += ["lines-2026.01.30", "lines-2026.01.31", "lines-2026.13.01"]
+        search = "esplan lines --since 2026-01-30T00:00:00Z --until 2026-02-01T00:00:00Z"
+        missed, deletion = "restore them with --prefix lines-restored-", "esapply tool search request DELETE /"
+        for options, expected in [
+            ([], [search]),
+            (["--prefix=old-"], [missed, deletion]),
+            (["--prefix=old-", "--dry-run"], [missed, deletion]),
+            (["--prefix=lines-restored-"], [search, deletion]),
+        ]:
+            self.printed.seek(self.printed.truncate(0))
+            self.restore("lines-*", "--from=ours-2000", *options)
+            said = [text for text in (search, missed, deletion) if text in self.printed.getvalue()]
+            self.assertEqual(said, expected, options)
 
     def test_a_data_stream_is_named_together_with_its_newest_index(self) -> None:
         self.service.streams = ["events", "events-eu"]

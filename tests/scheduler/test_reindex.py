@@ -51,6 +51,13 @@ class Reindex(unittest.TestCase):
         """Old indices that are still there."""
         return sorted(name for name, one in on.indices.items() if one.settings["index.version.created"] == str(OLD))
 
+    def test_a_system_index_that_is_left_names_the_protection_of_a_secured_opensearch(self) -> None:
+        on = self.start("1.3.20", "opensearch")
+        on.make(".tasks", OLD, 1)
+        self.assertNotIn("system_indices", self.run_job(on, "--dry-run")[1])
+        on.login = "Basic b3BzOnNlY3JldA=="
+        self.assertIn("system_indices.enabled #false", self.run_job(on, "--dry-run", user="ops", password="secret")[1])
+
     def platform(self) -> SearchService:
         """An index of each kind that can be replaced."""
         on = self.start()

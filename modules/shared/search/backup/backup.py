@@ -4,13 +4,30 @@ import sys
 import time
 from typing import List
 
+from http_client import Refused
 from service import PAUSE
-from snapshots import RUNNING, Failure, Repository, Snapshot, read_settings
+from snapshots import RUNNING, Failure, Repository, Snapshot, Unmounted, read_settings
 
 # How often one run takes a further snapshot after one that is not whole.
 RETRIES = 2
 # With `partial` one red index does not keep the others from being saved.
 REQUEST = {"partial": True}
+# For errors that bring no advice of their own.
+ADVICE = "`esplan status` shows what is wrong; correct that, and run `esapply run backup`"
+
+
+def take_one(repository: Repository) -> str:
+    repository.open()
+    try:
+        name = repository.take(REQUEST)
+    except Refused as refusal:
+        raise Failure(f"the service has made no snapshot: {refusal}", ADVICE) from refusal
+    # The service calls a snapshot whole whose files a node has written into its empty mount point.
+    try:
+        repository.check_mount()
+    except Unmounted as failure:
+        raise Unmounted(f"{name} may lack files: {failure.message}", failure.advice) from failure
+    return name
 
 
 def take_whole(repository: Repository) -> str:
@@ -18,14 +35,16 @@ def take_whole(repository: Repository) -> str:
     restarts. The next one copies only what is missing, and can be whole unless an index is red."""
     for _ in range(RETRIES):
         try:
-            return repository.take(REQUEST)
+            return take_one(repository)
+        except Unmounted:
+            raise
         except Failure as failure:
             if repository.service.get("/_cluster/health")["status"] == "red":
                 raise
             print(f"{failure.message}; taking another", flush=True)
         # Each second has one name.
         time.sleep(PAUSE)
-    return repository.take(REQUEST)
+    return take_one(repository)
 
 
 def expired(snapshots: List[Snapshot], since: int, before: float) -> List[Snapshot]:
@@ -40,6 +59,9 @@ def expired(snapshots: List[Snapshot], since: int, before: float) -> List[Snapsh
 
 
 def delete_expired(repository: Repository, keep_seconds: int, is_dry_run: bool) -> None:
+    # A deletion writes, too.
+    if not repository.open(may_change=not is_dry_run):
+        return
     snapshots = repository.snapshots()
     for snapshot in expired(snapshots, repository.since, time.time() - keep_seconds):
         if not is_dry_run:
@@ -58,13 +80,19 @@ def main(is_dry_run: bool) -> None:
             print(f"would take a snapshot in {repository.name}")
         else:
             print("took", take_whole(repository), flush=True)
-    finally:
-        # Also after a failure: the repository may be full.
+    except Unmounted:
+        raise
+    except (Failure, OSError):
+        # The repository may be full.
         delete_expired(repository, settings["keep_seconds"], is_dry_run)
+        raise
+    delete_expired(repository, settings["keep_seconds"], is_dry_run)
 
 
 if __name__ == "__main__":
     try:
         main(sys.argv[1:] == ["--dry-run"])
-    except (Failure, OSError) as error:
-        sys.exit(f"error: {error}")
+    except Failure as failure:
+        sys.exit(f"error: {failure}")
+    except OSError as error:
+        sys.exit(f"error: {error}\n  help: {ADVICE}")

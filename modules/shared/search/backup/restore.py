@@ -11,6 +11,8 @@ import time
 from typing import Any, Dict, List, Optional, Set
 
 from http_client import Refused
+from line_indices import search_advice
+from service import PROTECTED
 from snapshots import REPLACED, RUNNING, WHOLE, Failure, Repository, listed_names, path, read_settings
 
 Described = Dict[str, Any]
@@ -18,6 +20,10 @@ Described = Dict[str, Any]
 FIELDS = ",".join(f"snapshots.{name}" for name in "snapshot state start_time_in_millis indices data_streams".split())
 # The record of scheduled jobs.
 JOBS = "es_cluster-jobs"
+# The plugin query-insights makes these in each cluster, with the same name on one day.
+TOP_QUERIES = "top_queries-"
+# Dashboards and Kibana keep what people have saved in these.
+SAVED_OBJECTS = ".kibana*"
 # The second of an index's restore, from which the job `expire` counts. The restore itself sets it, so the index is never
 # without it. Only allocation filters take any name, and no node has this attribute.
 RESTORED = "index.routing.allocation.exclude.es_cluster_restored"
@@ -27,6 +33,7 @@ OTHER_SHARDS = re.compile(r"cannot restore index \[(.+?)\] with \[\d+\] shard")
 WAIVER = '--waive unsaved="reason"'
 # The exit code of es_cluster for a safety rule.
 REFUSED = 7
+FORBIDDEN = 403
 # Seconds that a line may have waited in Kafka, and for which an index gets lines after its day.
 INDEXER_LAG, WRITTEN_FOR = 3600, 3 * 86400
 
@@ -48,11 +55,15 @@ def newest_index(snapshot: Described, stream: str) -> List[str]:
     return sorted(filter(expression.fullmatch, snapshot["indices"]))[-1:]
 
 
+def is_internal(name: str) -> bool:
+    return name == JOBS or name.startswith((".", TOP_QUERIES))
+
+
 def matching(pattern: str, names: List[str]) -> List[str]:
     """A `*` at the beginning leaves out what the service and es_cluster keep for themselves."""
     expression = re.compile(".*".join(map(re.escape, pattern.split("*"))))
-    is_named = "*" not in pattern or pattern.startswith(".")
-    return [name for name in names if expression.fullmatch(name) and (is_named or name[0] != "." and name != JOBS)]
+    is_named = "*" not in pattern or pattern.startswith((".", TOP_QUERIES))
+    return [name for name in names if expression.fullmatch(name) and (is_named or not is_internal(name))]
 
 
 def remark(repository: Repository, described: Described) -> str:
@@ -146,6 +157,7 @@ class Restore:
                     print(f"  {index} would be deleted without being saved: {self.unsaved[index]}; that needs {WAIVER}")
                 else:
                     print(f"  {index} would be saved first")
+        self.advise()
 
     def refuse_unsaved(self) -> None:
         """`esapply restore` sets the variable for the waiver."""
@@ -168,12 +180,25 @@ class Restore:
             advice = "correct that, and restore again"
             if "already exists" in str(refusal):
                 advice = "stop the writer that has made the index again, or restore with --prefix restored-"
+            elif refusal.status == FORBIDDEN and any(name.startswith(".") for name in self.names):
+                advice = PROTECTED
             if saved_in:
                 advice += f"; {saved_in} has what was to be replaced"
             raise Failure(f"the service refuses the restore: {refusal}", advice) from refusal
         for target in self.targets.values():
             self.await_serving(target)
+        self.advise()
         self.advise_replay()
+
+    def advise(self) -> None:
+        """Says how the lines are found, and what `'*'` has left out."""
+        families = json.loads(os.environ.get("ES_CLUSTER_LINE_INDICES", "[]"))
+        for line in search_advice(self.targets, families, self.repository.role):
+            print(line)
+        left_out = [name for name in matching(SAVED_OBJECTS, content(self.snapshot)) if name not in self.names]
+        if "*" in self.wanted.indices and left_out:
+            command = f"esapply restore '{SAVED_OBJECTS}' --from {self.snapshot['snapshot']} --replace"
+            print(f"'*' leaves out the dashboards in {listed_names(left_out)}. Stop their service, then run: {command}")
 
     def advise_replay(self) -> None:
         """An indexer's group has moved past the lines that came after the snapshot."""
@@ -280,6 +305,8 @@ def arguments() -> argparse.Namespace:
 
 def main(wanted: argparse.Namespace) -> None:
     repository = Repository(read_settings())
+    # Also for a list or a dry run: a disabled repository can't be read.
+    repository.open()
     if wanted.snapshot is None:
         if wanted.indices:
             raise ask_for_snapshot(repository, wanted.indices)

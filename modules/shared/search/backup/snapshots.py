@@ -2,6 +2,7 @@
 
 import json
 import re
+import sys
 import time
 from typing import Any, Dict, Iterable, List, NamedTuple, Optional
 from urllib.parse import quote
@@ -14,6 +15,14 @@ WHOLE, RUNNING = "SUCCESS", "IN_PROGRESS"
 REPLACED = "-replaced"
 # Seconds for a request that answers only when its work is done.
 LONG_WORK = 7 * 24 * 3600
+# The read-only repository at the marker in a shared folder; repository.kdl registers it.
+MOUNT = "es_cluster-mount"
+# The generation of a repository that the service has disabled: RepositoryData.CORRUPTED_REPO_GEN.
+DISABLED = -3
+INCOMPLETE_ADVICE = (
+    "`esplan status` names the indices that lack shards; if the repository is full, make room or shorten `keep`. "
+    "Then run `esapply run backup`"
+)
 
 
 class Failure(Exception):
@@ -21,7 +30,11 @@ class Failure(Exception):
 
     def __init__(self, message: str, advice: str) -> None:
         super().__init__(f"{message}\n  help: {advice}")
-        self.message = message
+        self.message, self.advice = message, advice
+
+
+class Unmounted(Failure):
+    """A node has an empty mount point in place of the repository's share."""
 
 
 class Snapshot(NamedTuple):
@@ -51,13 +64,63 @@ class Repository:
         self.service = Service(settings)
         self.patient = Client(Access.of_settings(settings), LONG_WORK)
         self.name: str = settings["repository"]
+        self.role: str = settings["role"]
         self.prefix: str = settings["prefix"]
-        registered = (self.service.find(self.path()) or {}).get(self.name, {}).get("settings", {})
+        registered = self.registered(self.name)
         if "es_cluster_since" not in registered:
             raise Failure(f"es_cluster has not registered the repository {self.name} yet", "run esapply")
         # Earlier snapshots are those of an earlier cluster.
         self.since = int(registered["es_cluster_since"])
         self.is_read_only = registered.get("readonly") == "true"
+        # A bucket has no marker. Neither has a folder until esapply has made it.
+        marker = settings["marker"]
+        self.marker: Optional[str] = marker if marker and self.registered(MOUNT).get("location") == marker else None
+
+    def registered(self, name: str) -> Dict[str, str]:
+        """The settings of a repository; none if there is no such one."""
+        return dict((self.service.find(path("_snapshot", name)) or {}).get(name, {}).get("settings", {}))
+
+    def check_mount(self) -> None:
+        """Fails unless each master and data node sees the share. It writes nothing."""
+        if not self.marker:
+            return
+        answer = self.service.client.send("POST", path("_snapshot", MOUNT, "_verify"), repeatable=True)
+        if answer.status == 200:
+            return
+        if not re.search("NoSuchFileException|no_such_file_exception", answer.text):
+            advice = "`esplan status` shows the nodes; correct the cause, and run `esapply`"
+            raise Failure(f"the nodes can't check {self.marker}: {answer.reason()}", advice)
+        nodes = set(re.findall(r"RemoteTransportException\[\[([^\]]+)\]", answer.text))
+        raise Unmounted(
+            f"{self.marker} is missing on {listed_names(nodes) or 'the elected master'}",
+            f"mount the share there: mount {self.marker.rsplit('/', 1)[0]}; "
+            f"if it was emptied on purpose, run mkdir {self.marker}",
+        )
+
+    def disabled_registration(self) -> Optional[Dict[str, Any]]:
+        """The service disables a repository whose files were gone when it needed them, also after their return."""
+        state = self.service.get("/_cluster/state/metadata?filter_path=metadata.repositories")
+        stored = state.get("metadata", {}).get("repositories", {}).get(self.name, {})
+        return dict(stored) if stored.get("generation") == DISABLED else None
+
+    def open(self, may_change: bool = True) -> bool:
+        """Checks the share, and enables the repository. Returns whether it can be read then."""
+        self.check_mount()
+        stored = self.disabled_registration()
+        if not stored:
+            return True
+        if not self.marker:
+            # Nothing tells whether its files are back.
+            command = f"esapply tool {self.role} request DELETE {self.path()}"
+            advice = f"check that it has its files, and that no other cluster writes there; then run {command}"
+            raise Failure(f"the service has disabled the repository {self.name}", f"{advice}, and `esapply`")
+        if may_change:
+            # The service reads the repository anew only if a setting differs.
+            settings = {**stored["settings"], "es_cluster_enabled": str(int(time.time()))}
+            self.service.send("PUT", self.path() + "?verify=false", {"type": stored["type"], "settings": settings})
+        done = "enabled" if may_change else "would enable"
+        print(f"{done} the repository {self.name} again: the service had missed its files", file=sys.stderr, flush=True)
+        return may_change
 
     def path(self, *parts: str) -> str:
         return path("_snapshot", self.name, *parts)
@@ -91,7 +154,7 @@ class Repository:
                 return name
             if described["state"] != RUNNING:
                 message = f"{name} is {described['state']}, and is no backup: {why_incomplete(described)}"
-                raise Failure(message, "`esplan status` names the indices that lack shards")
+                raise Failure(message, INCOMPLETE_ADVICE)
             time.sleep(PAUSE)
 
     def delete(self, snapshot: Snapshot) -> None:

@@ -42,6 +42,7 @@ class Reindexer:
         self.service = self.cluster.service
         self.may_refuse = [*settings["may_refuse"], RECORDS]
         self.rate = settings["rate"]
+        self.is_secured = self.cluster.opensearch and bool(settings.get("user"))
 
     def run(self, dry_run: bool) -> int:
         """The exit status: 0 if no old index is left, or with `dry_run` if none would be."""
@@ -58,6 +59,8 @@ class Reindexer:
                 left[name] = error
         for name, why in left.items():
             print(f"{name} is left as it is: {why}\n  help: {why.way_out}")
+        if self.is_secured and any(name.startswith(".") and not name.startswith(".ds-") for name in left):
+            print(service.PROTECTED)
         if left:
             print(f"{several(len(left), 'index is', 'indices are')} left for you")
         elif not (dry_run and old):

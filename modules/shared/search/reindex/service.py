@@ -13,6 +13,11 @@ PATIENCE = 300.0
 PAUSE = 1.0
 # Most bytes of an answer: the settings and mappings of all indices are one.
 LARGEST = 1 << 30
+# The way out where a secured OpenSearch refuses to change an index of its own or of a plugin.
+PROTECTED = (
+    "a secured OpenSearch protects its system indices: for this task, apply "
+    "config { plugins.security.system_indices.enabled #false; }"
+)
 
 
 class Service:

@@ -6,6 +6,7 @@ use crate::ingest_build::provide_ingest_build;
 use crate::lab::{Lab, signal, until};
 use crate::look;
 use crate::machines::Machines;
+use crate::metrics::provide_prometheus;
 use crate::running::Beside;
 use crate::secured::ca;
 use crate::secured_search::{OPS, PATIENCE, SearchClient, put, write_files};
@@ -19,7 +20,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 const CLUSTER: &str = r#"
 cluster "{cluster}" { user "es_cluster" per-service=#true; supervisor "supervisord"; }
 versions {
-    supervisord "4.3.0"; jdk "17.0.9"; kafka "4.4.0"; prometheus "2.42.0"; alertmanager "0.25.0"; nginx "1.22.1"
+    supervisord "4.3.0"; jdk "17.0.9"; kafka "4.4.0"; prometheus "3.16.0"; alertmanager "0.35.1"; nginx "1.22.1"
     opensearch "2.19.4" { plugin "opensearch-security" "2.19.4.0"; }
 }
 rollout { canary 1 soak="1s"; on-failure "stop"; }
@@ -99,6 +100,7 @@ impl Platform {
         write_files(&lab, &[("first", &ca("first"))]);
         provide_ingest_build(&lab, "2.19.4");
         provide_collector(&lab);
+        provide_prometheus(&lab);
         lab.esplan(&["lock"]).expect(0);
         lab.esapply(&[]).expect(0);
         let platform = Self { lab, webhook };

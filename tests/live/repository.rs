@@ -13,7 +13,8 @@ use std::time::Duration;
 
 const EXPIRED: &str = "lines-2020.01.31";
 const SECURITY: &str = r#"plugin "opensearch-security" "2.19.4.0";"#;
-const MODULES: &str = r#"plugin "ingest-common" "2.19.4-from-2.19.1"; plugin "reindex" "2.19.4-from-2.19.1";"#;
+const MODULES: &str = r#"plugin "ingest-common" "2.19.4-from-2.19.1"; plugin "lang-painless" "2.19.4-from-2.19.1"
+    plugin "reindex" "2.19.4-from-2.19.1"; plugin "analysis-common" "2.19.4-from-2.19.1";"#;
 
 struct Platform {
     lab: Lab,

@@ -1,4 +1,4 @@
-"""What becomes of restored indices of log lines: whether `esplan lines` finds them, and the job `expire` deletes them."""
+"""Whether `esplan lines` finds restored indices of log lines, and whether the job `expire` deletes them."""
 
 import re
 from datetime import datetime, timedelta, timezone

@@ -24,8 +24,8 @@ JOBS = "es_cluster-jobs"
 TOP_QUERIES = "top_queries-"
 # Dashboards and Kibana keep what people have saved in these.
 SAVED_OBJECTS = ".kibana*"
-# The second of an index's restore, from which the job `expire` counts. The restore itself sets it, so the index is never
-# without it. Only allocation filters take any name, and no node has this attribute.
+# The second of an index's restore, from which the job `expire` counts. The restore itself sets it, so the index is
+# never without it. Only allocation filters take any name, and no node has this attribute.
 RESTORED = "index.routing.allocation.exclude.es_cluster_restored"
 # Accounts follow from cluster.kdl. Without their index no login works, not even that of this program.
 ACCOUNTS = (".opendistro_security", ".security")

@@ -15,6 +15,11 @@ const EXPIRED: &str = "lines-2020.01.31";
 const SECURITY: &str = r#"plugin "opensearch-security" "2.19.4.0";"#;
 const MODULES: &str = r#"plugin "ingest-common" "2.19.4-from-2.19.1"; plugin "lang-painless" "2.19.4-from-2.19.1"
     plugin "reindex" "2.19.4-from-2.19.1"; plugin "analysis-common" "2.19.4-from-2.19.1";"#;
+const SHIPPER: &str = r#"shipper on="node1" {
+    search-user "app"; search-password "app"; keep "2h"
+    logs "app" files="/var/tmp/es_cluster/{cluster}/apps/node1/*.log"
+}"#;
+const FURTHER_NODE: &str = "/* further node */";
 
 struct Platform {
     lab: Lab,
@@ -43,19 +48,15 @@ fn says(ran: Ran, code: i32, expected: &str) -> String {
 }
 
 impl Platform {
-    fn start() -> Self {
+    fn start(name: &str, further_roles: &str) -> Self {
         let roles = format!(
             r#"opensearch on="node1" {{
                 {SMALL} {TLS}
                 repository "backups" folder="FOLDER" every="1d" keep="1d"
             }}
-            /* further node */
-            shipper on="node1" {{
-                search-user "app"; search-password "app"; keep "2h"
-                logs "app" files="/var/tmp/es_cluster/{{cluster}}/apps/node1/*.log"
-            }}"#
+            {further_roles}"#
         );
-        let mut lab = Lab::new("repository", &cluster(CA, &roles).replace(SECURITY, &format!("{SECURITY} {MODULES}")));
+        let mut lab = Lab::new(name, &cluster(CA, &roles).replace(SECURITY, &format!("{SECURITY} {MODULES}")));
         lab.is_brief = true;
         let share = lab.controller.with_file_name("backups");
         make_folder(&share);
@@ -186,7 +187,7 @@ fn a_node_without_the_share_writes_nothing(platform: &Platform) {
     let mount_point = platform.share.with_file_name("of-node2");
     make_folder(&mount_point);
     let empty = content(&mount_point);
-    lab.edit("/* further node */", &format!(r#"opensearch "data" on="node2" {{ node-roles "data"; {SMALL} {TLS} }}"#));
+    lab.edit(FURTHER_NODE, &format!(r#"opensearch "data" on="node2" {{ node-roles "data"; {SMALL} {TLS} }}"#));
     lab.esplan(&["lock"]).expect(0);
     let esapply = lab.command("esapply", &["--yes"]);
     let mut apart = Command::new("unshare");
@@ -194,11 +195,11 @@ fn a_node_without_the_share_writes_nothing(platform: &Platform) {
     apart.arg(&mount_point).arg(&platform.share).arg(esapply.get_program()).current_dir(&lab.controller);
     let applied = apart.envs(esapply.get_envs().filter_map(|(name, value)| Some((name, value?)))).output();
     let applied = format!("{:?}", applied.expect("unshare"));
-    assert!(applied.contains("es_cluster-mounted is missing on data@node2"), "{applied}");
-    says(platform.run_job("backup"), 1, "is missing on data@node2");
+    assert!(applied.contains("es_cluster-mounted is missing on opensearch-data@node2"), "{applied}");
+    says(platform.run_job("backup"), 1, "is missing on opensearch-data@node2");
     assert_eq!(content(&mount_point), empty);
 
-    let node = lab.pid("data", "node2").to_string();
+    let node = lab.pid("opensearch-data", "node2").to_string();
     let mounted = Command::new("nsenter").args(["--mount", "--target", &node, "umount"]).arg(&platform.share).status();
     assert!(mounted.expect("nsenter").success());
     lab.esapply(&[]).expect(0);
@@ -229,17 +230,25 @@ fn a_share_that_was_emptied_on_purpose_begins_anew(platform: &Platform) {
     let marker = refusal.split_once("run mkdir ").and_then(|(_, rest)| rest.split_whitespace().next());
     fs::create_dir(marker.expect("a folder")).expect("the marker");
     let snapshot = platform.back_up();
-    says(platform.restore(&[EXPIRED, "--from", &snapshot, "--as", "anew"]), 0, "anew serves 1 document");
+    says(platform.restore(&["orders", "--from", &snapshot, "--as", "anew"]), 0, "anew serves 1 document");
 }
 
 #[test]
-#[ignore = "eight minutes"]
-fn backups_heal_and_restores_hold() {
-    let platform = Platform::start();
+#[ignore = "five minutes"]
+fn restores_hold_and_a_plan_heals() {
+    let platform = Platform::start("restores", SHIPPER);
     an_expired_index_is_restored_searched_and_kept(&platform);
     dashboards_are_restored_and_system_indices_are_protected(&platform);
     a_plan_enables_the_repository(&platform);
-    a_node_without_the_share_writes_nothing(&platform);
+}
+
+#[test]
+#[ignore = "five minutes"]
+fn backups_heal_without_a_visit() {
+    let platform = Platform::start("shares", FURTHER_NODE);
+    platform.put("/orders/_doc/1?refresh=true", &json!({ "item": "quetzal" }));
+    platform.back_up();
     the_scheduled_job_enables_the_repository(&platform);
+    a_node_without_the_share_writes_nothing(&platform);
     a_share_that_was_emptied_on_purpose_begins_anew(&platform);
 }

@@ -69,6 +69,16 @@ def tell(what: str) -> bool:
     return not DRY_RUN
 
 
+def hot_tier() -> Dict[str, str]:
+    """The setting for a new index, if the job `warm` will replace it and the cluster has both tiers."""
+    tier = SETTINGS.get("tier")
+    if not tier:
+        return {}
+    rows = CLIENT.call("GET", "/_cat/nodeattrs?h=attr,value&format=json").json()
+    values = {row["value"] for row in rows if row["attr"] == tier["attribute"]}
+    return {f"routing.allocation.require.{tier['attribute']}": "hot"} if {"hot", tier["warm"]} <= values else {}
+
+
 def tomorrow() -> None:
     """The number of shards follows from the largest of the last indices. An existing index is never replaced."""
     day = TODAY + timedelta(days=1)
@@ -78,8 +88,9 @@ def tomorrow() -> None:
         return
     sizes = [index.size for index in known if TODAY - timedelta(days=RECENT) <= index.day < TODAY]
     shards = max(1, math.ceil(max(sizes, default=0) / SETTINGS["shard_size"]))
-    if tell(f"create {name} with {shards} shards"):
-        CLIENT.call("PUT", path(name), {"settings": {"number_of_shards": shards}})
+    tier = hot_tier()
+    if tell(f"create {name} with {shards} shards{' on the hot nodes' if tier else ''}"):
+        CLIENT.call("PUT", path(name), {"settings": {"number_of_shards": shards, **tier}})
 
 
 def close() -> None:

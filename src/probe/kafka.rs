@@ -36,6 +36,7 @@ mod stricter;
 mod tasks;
 mod throttles;
 mod topics;
+mod usage;
 
 pub(super) use acls::DeclaredAcls;
 pub(super) use configs::{BrokerConfigs, ConfigChanges};

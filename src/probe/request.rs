@@ -88,6 +88,7 @@ impl ProbeRequest {
                 let task = task.or(declared(wanted.stalled.as_ref(), render)?.map(kafka::BrokerTask::Stalled));
                 let task = task.or(declared(wanted.set_aside.as_ref(), render)?.map(kafka::BrokerTask::SetAside));
                 let task = task.or(declared(wanted.rewind.as_ref(), render)?.map(kafka::BrokerTask::Rewind));
+                let task = task.or(wanted.usage.as_ref().map(render).transpose()?.map(kafka::BrokerTask::Usage));
                 let (apis, spare, quorum, change) = (wanted.apis, wanted.spare, wanted.quorum, wanted.change);
                 let partitions = spare || readers.may_read("partitions");
                 Self::Kafka {

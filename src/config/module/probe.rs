@@ -224,6 +224,8 @@ node! {
         /// A `group`, its `topic` and a `time` as JSON. `body` has only `rewind`: the partitions in which the group has read
         /// messages from that time on. With `change` it reads them again.
         rewind: Option<Template> = prop("rewind", template(how.sent)).optional("none"),
+        /// A topic. `body` has only `usage`: its limits, the size and age of its partitions, and the folders of their brokers.
+        usage: Option<Template> = prop("usage", template(how.sent)).optional("none"),
         /// The differences of `topics`, `acls` or `accounts` are removed first; the next `moves` start; `leftovers` are removed.
         change: bool = flag("change"),
     }

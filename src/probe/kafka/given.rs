@@ -15,6 +15,7 @@ use super::offsets::ByPartition;
 use super::placement::{BrokerId, PartitionId};
 use super::sasl::ScramMechanism;
 use super::tasks::BrokerTask;
+use super::usage::given_usage;
 use crate::model::{GivenAccount, GivenFolder, GivenGroup, GivenMetadata, GivenPartition, GivenQuorum};
 use serde_json::{Map, Value, json};
 
@@ -50,6 +51,7 @@ pub(in super::super) fn given_body(metadata: &GivenMetadata, port: u16, extras: 
         Some(BrokerTask::SetAside(skipped)) => return json!({ "set_aside": skipped.messages.len() }),
         // The messages of a case have no times.
         Some(BrokerTask::Rewind(_)) => return json!({ "rewind": [] }),
+        Some(BrokerTask::Usage(topic)) => return json!({ "usage": given_usage(metadata, topic) }),
         None => {}
     }
     let broker = |id: &i64| json!({ "id": id, "host": format!("broker-{id}"), "port": port });

@@ -96,16 +96,29 @@ pub(super) async fn offsets(
     read_offsets(&send_request(stream, &offsets_request(CLIENT, partitions, time)?).await?)
 }
 
+/// The time of each partition's first message, in milliseconds since 1970; -1 if it has none.
+pub(super) async fn first_times(
+    stream: &mut dyn Stream,
+    partitions: &PartitionNumbers<'_>,
+) -> Result<ByPartition, ProbeError> {
+    read_listed(&send_request(stream, &offsets_request(CLIENT, partitions, 0)?).await?, |time, _| time)
+}
+
 fn read_offsets(bytes: &[u8]) -> Result<ByPartition, ProbeError> {
+    read_listed(bytes, |_, offset| offset)
+}
+
+/// `choose` gets the time and the offset of a partition's message.
+fn read_listed(bytes: &[u8], choose: fn(i64, i64) -> i64) -> Result<ByPartition, ProbeError> {
     let mut offsets = ByPartition::new();
     AnswerBytes::of_answer(bytes)?.array(|bytes| {
         let topic = bytes.text()?;
         bytes.array(|bytes| {
-            let (partition, code, _time, offset) = (bytes.int32()?, bytes.int16()?, int64(bytes)?, int64(bytes)?);
+            let (partition, code, time, offset) = (bytes.int32()?, bytes.int16()?, int64(bytes)?, int64(bytes)?);
             if code != 0 {
                 return Err(ProbeError::Refused(format!("offsets of {topic}-{partition}: error {code}")));
             }
-            offsets.insert((topic.clone(), partition), offset);
+            offsets.insert((topic.clone(), partition), choose(time, offset));
             Ok(())
         })
     })?;
@@ -118,11 +131,19 @@ pub(super) async fn bytes_beyond(
     partitions: &PartitionNumbers<'_>,
     limit: i64,
 ) -> Result<i64, ProbeError> {
+    let sizes = sizes(stream, partitions).await?;
+    Ok(sizes.values().map(|size| size.saturating_sub(limit).max(0)).fold(0, i64::saturating_add))
+}
+
+/// The bytes of the broker's copies.
+pub(super) async fn sizes(
+    stream: &mut dyn Stream,
+    partitions: &PartitionNumbers<'_>,
+) -> Result<ByPartition, ProbeError> {
     let request = Encoder::request(DESCRIBE_LOG_DIRS, 1).structures("topics", partitions, |topic, (name, numbers)| {
         topic.text("topic", name).numbers("partitions", numbers)
     });
-    let sizes = read_sizes(&send_request(stream, &request.framed()?).await?)?;
-    Ok(sizes.values().map(|size| size.saturating_sub(limit).max(0)).fold(0, i64::saturating_add))
+    read_sizes(&send_request(stream, &request.framed()?).await?)
 }
 
 /// `DescribeLogDirs` v1. The copy of a partition that moves to another folder does not count.

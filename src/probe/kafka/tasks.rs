@@ -17,6 +17,7 @@ use super::placement::PartitionId;
 use super::rewind::{self, GroupRewind};
 use super::set_aside::{self, SkippedMessages};
 use super::stalled::{self, WatchedGroup};
+use super::usage;
 use crate::probe::answer::ProbeError;
 use crate::remote::Stream;
 use serde_json::{Value, json};
@@ -47,6 +48,8 @@ pub(in super::super) enum BrokerTask {
     SetAside(SkippedMessages),
     /// Moves a group back to a time.
     Rewind(GroupRewind),
+    /// Reads how much this topic has, and may have.
+    Usage(String),
 }
 
 impl fmt::Display for BrokerTask {
@@ -60,6 +63,7 @@ impl fmt::Display for BrokerTask {
             Self::Groups(_) => f.write_str("consumer groups"),
             Self::Stalled(_) | Self::Rewind(_) => f.write_str("the offsets of a group"),
             Self::SetAside(skipped) => write!(f, "setting aside {skipped}"),
+            Self::Usage(topic) => write!(f, "the size of {topic}"),
             Self::Elect => f.write_str("an election of leaders"),
         }
     }
@@ -95,6 +99,7 @@ impl BrokerTask {
             Self::Stalled(watched) => json!({"stalled": stalled::exchange(&mut *stream, peers, apis, watched).await?}),
             Self::SetAside(skipped) => json!({"set_aside": set_aside::exchange(&mut *stream, peers, skipped).await?}),
             Self::Rewind(wanted) => json!({"rewind": rewind::exchange(&mut *stream, peers, wanted, change).await?}),
+            Self::Usage(topic) => json!({"usage": usage::exchange(&mut *stream, peers, apis, topic).await?}),
             Self::Elect => json!({"elected": elect(stream, peers, apis).await?}),
         })
     }

@@ -1,88 +1,124 @@
-"""Deletes the indices of a role in which no line has arrived for some time. Several hosts may do so at once.
+"""Deletes the indices of a role in which no line has arrived for `keep`, and with `fill` the oldest ones of a full
+disk. Several hosts may do so at once.
 
 expire.py SETTINGS [--dry-run]
 """
 
 import json
-import re
+import os
 import sys
 import time
-from typing import List
+from typing import Dict, List, Set
 
-from http_client import Access, Client, Refused
+import disks
+from daily_indices import Settings, has_only_lines_older, index_setting, is_gone, own_indices, run
+from http_client import Client, Refused
 
-# Seconds for one request.
-TIMEOUT = 120
-NOT_FOUND = 404
 # `esapply restore` sets it to the second of the restore.
 RESTORED = "index.routing.allocation.exclude.es_cluster_restored"
 
 
-def own_indices(client: Client, prefix: str, cluster: str) -> List[str]:
-    """The open indices that have a name of ours, and were made from the template of this platform."""
-    path = f"/{prefix}-*/_mapping?expand_wildcards=open&filter_path=*.mappings._meta"
-    mappings = client.call("GET", path).json() or {}
-    dated = re.compile(re.escape(prefix) + r"-\d{4}\.\d\d\.\d\d")
-    made_by = {name: about["mappings"]["_meta"].get("es_cluster") for name, about in mappings.items()}
-    return sorted(name for name in made_by if dated.fullmatch(name) and made_by[name] == cluster)
-
-
-def has_line(client: Client, index: str, query: object) -> bool:
-    path = f"/{index}/_search?size=0&terminate_after=1&allow_partial_search_results=false"
-    answer = client.call("POST", path, {"query": query}, repeatable=True).json()
-    return bool(answer["hits"]["total"]["value"])
-
-
-def refresh(client: Client, index: str) -> None:
-    """The service may answer 200 although shards have failed. A copy that is not assigned counts only in `total`."""
-    answer = client.call("POST", f"/{index}/_refresh", repeatable=True)
-    shards = (answer.json() or {}).get("_shards", {})
-    if shards.get("failed") != 0 or not shards.get("successful"):
-        raise Refused(answer.status, "its refresh has failed, so it may have new lines; see `esplan status`")
-
-
 def was_restored_within(client: Client, index: str, seconds: int) -> bool:
-    answer = client.call("GET", f"/{index}/_settings?flat_settings=true")
+    restored = index_setting(client, index, RESTORED)
     try:
-        return int(answer.json()[index]["settings"].get(RESTORED, 0)) > time.time() - seconds
-    except (KeyError, TypeError, ValueError):
-        raise Refused(answer.status, f"its setting {RESTORED} can't be read as a number of seconds") from None
+        return int(restored or 0) > time.time() - seconds
+    except (TypeError, ValueError):
+        raise Refused(200, f"its setting {RESTORED} can't be read as a number of seconds") from None
 
 
-def is_expired(client: Client, index: str, keep_seconds: int) -> bool:
-    """The service's clock has stamped the lines, so it also judges them. A line without a stamp keeps its index."""
-    old = {"range": {"arrived": {"lt": f"now-{keep_seconds}s"}}}
-    recent = {"bool": {"must_not": old}}
-    if has_line(client, index, recent) or was_restored_within(client, index, keep_seconds):
-        return False
-    # A search does not see the lines of the last seconds, and a new index may still wait for its first one.
-    refresh(client, index)
-    return has_line(client, index, old) and not has_line(client, index, recent)
+def is_expired(client: Client, index: str, seconds: int) -> bool:
+    return has_only_lines_older(client, index, seconds) and not was_restored_within(client, index, seconds)
 
 
-def main() -> int:
-    with open(sys.argv[1], encoding="utf-8") as file:
-        settings = json.load(file)
-    is_dry_run = "--dry-run" in sys.argv[2:]
-    client = Client(Access.of_settings(settings), TIMEOUT)
-    status = 0
-    for index in own_indices(client, settings["index"], settings["cluster"]):
+class Expiry:
+    """One run of the job."""
+
+    def __init__(self, client: Client, settings: Settings, is_dry_run: bool) -> None:
+        self.client, self.settings, self.is_dry_run = client, settings, is_dry_run
+        self.has_failed = False
+        # The indices whose room counts as free. One that this host could not judge or delete is among them: another
+        # host may succeed, and this one must not delete a further index in its place.
+        self.given_up: Set[str] = set()
+        self.metrics: Dict[str, int] = {}
+
+    def indices(self) -> List[str]:
+        return own_indices(self.client, self.settings["index"], self.settings["cluster"])
+
+    def fail(self, message: str) -> None:
+        print(message, file=sys.stderr)
+        self.has_failed = True
+
+    def delete_if_older(self, index: str, seconds: int, reason: str = "") -> bool:
+        """Returns whether this host has deleted it."""
         try:
-            if not is_expired(client, index, settings["keep_seconds"]):
-                continue
-            if not is_dry_run:
-                client.call("DELETE", f"/{index}", repeatable=True)
-            print(f"would delete {index}" if is_dry_run else f"deleted {index}")
+            if not is_expired(self.client, index, seconds):
+                return False
+            if not self.is_dry_run:
+                self.client.call("DELETE", f"/{index}", repeatable=True)
+        except OSError as error:
+            self.given_up.add(index)
+            if not is_gone(error) and index in self.indices():
+                self.fail(f"{index} is kept: {error}")
+            return False
+        self.given_up.add(index)
+        print(f"{'would delete' if self.is_dry_run else 'deleted'} {index}{reason}", flush=True)
+        return True
+
+    def apply_keep(self) -> None:
+        for index in self.indices():
+            self.delete_if_older(index, self.settings["keep_seconds"])
+
+    def apply_fill(self, percent: int) -> None:
+        """Every host goes through the same indices in the same order, and so stops at the same one."""
+        client, prefix = self.client, self.settings["index"]
+        reading = disks.read(client, prefix) if self.is_dry_run else disks.read_settled(client, prefix, percent)
+        if reading.silent_nodes:
+            self.fail(f"the disks of {reading.silent_nodes} of the nodes are unknown; see `esplan status`")
+        self.metrics = {"deleted_early": 0, "over_fill": 0}
+        # An index of the reading that is not listed has just been deleted by another host, unless it is not ours.
+        indices = self.indices()
+        stored = {index for disk in reading.disks.values() for index in disk.indices}
+        if reading.above(percent, self.given_up):
+            self.given_up.update(index for index in stored.difference(indices) if not self.exists(index))
+        for index in indices:
+            full = [disk for disk in reading.above(percent, self.given_up) if index in disk.indices]
+            if full and index not in self.given_up:
+                reason = f" early: {self.describe(full[0])}"
+                self.metrics["deleted_early"] += self.delete_if_older(index, self.settings["floor_seconds"], reason)
+        for disk in reading.above(percent, self.given_up):
+            self.metrics["over_fill"] = 1
+            print(f"{self.describe(disk)}, and `keep-at-least` protects its other indices; add disks or nodes")
+
+    def exists(self, index: str) -> bool:
+        try:
+            index_setting(self.client, index, RESTORED)
         except Refused as error:
-            # Another host was faster.
-            if error.status != NOT_FOUND:
-                print(f"{index} is kept: {error}", file=sys.stderr)
-                status = 1
-    return status
+            if is_gone(error):
+                return False
+            raise
+        return True
+
+    def describe(self, disk: disks.Disk) -> str:
+        return f"the disk of {', '.join(sorted(disk.nodes))} is {disk.percent_without(self.given_up):.1f}% full"
+
+    def write_metrics(self) -> None:
+        """Without a reading of the disks there are none: a 0 would say that the indices fit."""
+        path = os.environ.get("ES_CLUSTER_METRICS")
+        if path and self.metrics and not self.is_dry_run:
+            with open(path, "w", encoding="utf-8") as file:
+                json.dump(self.metrics, file)
+
+
+def expire(client: Client, settings: Settings, is_dry_run: bool) -> bool:
+    expiry = Expiry(client, settings, is_dry_run)
+    try:
+        expiry.apply_keep()
+        if "fill_percent" in settings:
+            expiry.apply_fill(settings["fill_percent"])
+    finally:
+        expiry.write_metrics()
+    return not expiry.has_failed
 
 
 if __name__ == "__main__":
-    try:
-        sys.exit(main())
-    except OSError as failure:
-        sys.exit(str(failure))
+    run(expire)

@@ -241,6 +241,13 @@ class NextIndex(unittest.TestCase):
         self.assertEqual(self.made(Service(10, size=50 * GIB)), {})
         self.assertEqual(self.made(Service(2)), {})
 
+    def test_indices_that_were_made_today_are_whole_if_they_reach_back_five_days(self) -> None:
+        for days, made in ((5, {}), (6, {name(-1): {"number_of_shards": 1}})):
+            service = Service(days)
+            for index in service.indices.values():
+                index.settings["index.creation_date"] = str(int(time.time()) * 1000)
+            self.assertEqual(self.made(service), made)
+
     def test_a_platform_without_lines_collects_no_empty_indices(self) -> None:
         service = Service(10)
         service.indices[name(0)].has_lines = False

@@ -34,10 +34,13 @@ def primary_bytes(client: Client, index: str) -> int:
     raise Refused(answer.status, f"the size of {index} is unknown; see `esplan status`")
 
 
-def has_whole_day(client: Client, indices: List[str], today: date) -> bool:
-    """Whether one of the indices was made before yesterday began. The first day of a platform is only a part of one."""
+def has_whole_day(client: Client, newest_first: List[str], today: date) -> bool:
+    """Whether the platform began before yesterday. Its first day is only a part of one, and makes indices for up to
+    three earlier days."""
+    if newest_first[-1][-10:] < f"{today - timedelta(days=4):%Y.%m.%d}":
+        return True
     yesterday = datetime.combine(today - timedelta(days=1), datetime.min.time(), timezone.utc).timestamp()
-    return any(int(index_setting(client, index, "index.creation_date")) < yesterday * 1000 for index in indices)
+    return any(int(index_setting(client, index, "index.creation_date")) < yesterday * 1000 for index in newest_first)
 
 
 def make_next_index(client: Client, settings: Settings, is_dry_run: bool) -> bool:

@@ -285,10 +285,21 @@ erase() {
     settle "${1%/*}"
 }
 
-# append PATH: appends standard input. After a line that a crash has cut off, it begins a new one.
+# make_room_for JOURNAL: removes the oldest journals of its kind, so that it is one of a thousand. Tools have their own
+# thousand. Names begin with the time, so the oldest are first.
+make_room_for() {
+    case $1 in *-tool.jsonl) set -- log/history/*-tool.jsonl ;; *) set -- log/history/*[!l].jsonl ;; esac
+    while [ $# -ge 1000 ]; do
+        rm -f -- "$1" || :
+        shift
+    done
+}
+
+# append JOURNAL: appends standard input. After a line that a crash has cut off, it begins a new one.
 append() {
     # The first entry is written before the folders are prepared.
     [ -d "${1%/*}" ] || mkdir -p -- "${1%/*}"
+    [ -e "$1" ] || make_room_for "$1"
     [ ! -s "$1" ] || [ -z "$(tail -c 1 -- "$1")" ] || echo >>"$1"
     cat >>"$1"
     settle "$1"

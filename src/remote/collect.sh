@@ -1,6 +1,5 @@
 # Removes unused files: generations except the newest three of each role; then software that is not used by a generation
-# or a running process and not named in `$keep` (one name a line); then bundles of removed software; and all journals
-# except the newest thousand.
+# or a running process and not named in `$keep` (one name a line); then bundles of removed software.
 nl='
 '
 kept() { case $nl$keep$nl in *"$nl$1$nl"*) return 0 ;; *) return 1 ;; esac; }
@@ -90,15 +89,6 @@ bundles() {
         ! kept "$name" || continue
         case $nl$needed$nl in *"$nl$name$nl"*) continue ;; esac
         rm -f -- "$file"
-    done
-}
-
-# Their names begin with the time, so the oldest are first.
-journals() {
-    set -- log/history/*.jsonl
-    while [ $# -gt 1000 ]; do
-        rm -f -- "$1"
-        shift
     done
 }
 

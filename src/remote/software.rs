@@ -133,11 +133,11 @@ impl<T: Transport> RemoteHost<T> {
             .map(|_| ())
     }
 
-    /// Removes old generations, software, bundles and journals that nothing uses. `keep` names more that stay.
+    /// Removes old generations, software and bundles that nothing uses. `keep` names more that stay.
     pub(super) async fn collect(&self, host: &DesiredHost, keep: &BTreeSet<String>) -> Result<(), HostError> {
         let names: String = keep.iter().flat_map(|name| [name.as_str(), "\n"]).collect();
         let mut calls = Calls::one("set_keep", [names.as_str()]);
-        calls.raw("generations\nsoftware\nbundles\njournals\n");
+        calls.raw("generations\nsoftware\nbundles\n");
         let action = "removing unused files";
         self.change_with(COLLECT, action, &host.prefix, &calls, Vec::new(), COLLECT_WITHIN).await.map(|_| ())
     }

@@ -118,7 +118,9 @@ def clean_logs(role: str, folder: str) -> None:
         elif log.name.endswith(".gz.new"):
             log.delete("an interrupted run left it")
         elif log.name.endswith(".log") and not DATE.search(log.name):
-            if log.size > SETTINGS["rotate_size"] and (process or not log.is_open()):
+            # No signal makes a process open its output anew, and the launcher rotates it only under this name.
+            is_reopened = process and log.name != "console.log"
+            if log.size > SETTINGS["rotate_size"] and (is_reopened or not log.is_open()):
                 log.rotate()
                 rotated = True
         else:

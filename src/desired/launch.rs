@@ -1,8 +1,8 @@
 //! The launcher of an instance (a script that records its process id and then becomes the service), and supervisord's
 //! entry for it.
 
-use super::DesiredProcess;
 use super::paths::Folders;
+use super::{DesiredProcess, RotatedLog};
 use crate::model::{ProcessLimits, RoleId, RunAs, sh_quote};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -42,6 +42,12 @@ const CAPABILITIES_OPTION: &str = "--inh-caps=";
 
 /// The fixed part of the script.
 const BODY: &str = include_str!("launch.sh");
+
+/// The functions that rotate logs. They run as the service's user.
+const ROTATION: &str = include_str!("rotate.sh");
+
+/// The words before a command whose logs are rotated.
+const START_WATCHED: &str = r#"/bin/sh -c 'eval "$rotation"; start_watched "$@"' "$0" "#;
 
 /// Seconds until supervisord kills a stopping process: a year, because a service must never be killed.
 const NEVER: u64 = 31_536_000;
@@ -88,6 +94,9 @@ pub(super) fn script(
     set("nofile", &limits.nofile.map(|limit| limit.to_string()).unwrap_or_default());
     set("nproc", &limits.nproc.map(|limit| limit.to_string()).unwrap_or_default());
     set("memlock", if locks_memory { "unlimited" } else { "" });
+    if !process.rotated_logs.is_empty() {
+        set("rotated", &process.rotated_logs.iter().map(rotation_word).collect::<Vec<_>>().join(" "));
+    }
     let variables = words(&variables(&process.env, folders));
     text.push_str("service() {\n");
     if !process.prepare.is_empty() {
@@ -101,8 +110,14 @@ pub(super) fn script(
     if !process.first_start.is_empty() {
         _ = writeln!(text, "    [ ! -e \"$first\" ] || set -- \"$@\"{}", words(&process.first_start));
     }
+    // Another launcher is another generation, which ends holds and outdates saved plans. So the launcher of a pinned
+    // module, which declares no rotation, has nothing of it.
+    let watched = if process.rotated_logs.is_empty() { "" } else { START_WATCHED };
     // Without `env -i` the service would inherit the environment of the supervisor's start.
-    _ = writeln!(text, "    become env -i{variables} \"$@\"\n}}");
+    _ = writeln!(text, "    become {watched}env -i{variables} \"$@\"\n}}");
+    if !process.rotated_logs.is_empty() {
+        _ = writeln!(text, "rotation={}\nexport rotation rotated folder", sh_quote(&without_comments(ROTATION)));
+    }
     let body = body(&limits.capabilities);
     text.push_str(&if group.is_some() {
         body.replace("--regid=$group", "--regid=$declared_group").into()
@@ -110,6 +125,16 @@ pub(super) fn script(
         body
     });
     text
+}
+
+/// Other comments then make no other generation.
+fn without_comments(script: &str) -> String {
+    script.split_inclusive('\n').filter(|line| !line.trim().is_empty() && !line.trim().starts_with('#')).collect()
+}
+
+/// A log as `rotate.sh` reads it.
+fn rotation_word(log: &RotatedLog) -> String {
+    format!("{}:{}:{}", log.name, log.bytes, log.signal.as_deref().unwrap_or_default())
 }
 
 /// The place in the fixed part that switches to the service's user.

@@ -85,7 +85,7 @@ pub use open_ports::OpenPort;
 pub use overrides::{FileValues, value_text};
 pub use phase_rendering::{PhaseRenderer, RanWith, UpgradePhase, marks_phase, phase_of_file};
 pub use port_address::PortAddress;
-pub use process::DesiredProcess;
+pub use process::{DesiredProcess, RotatedLog};
 pub use refusals::{Logins, ModuleObjection, ObjectionTime, Objections};
 pub use resources::entries_by_name;
 pub use software::Software;

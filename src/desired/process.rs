@@ -29,6 +29,19 @@ pub struct DesiredProcess {
     pub reload_command: Vec<String>,
     /// Absolute paths of log files. Their last lines explain a failure.
     pub logs: Vec<String>,
+    /// The logs that the launcher rotates while the process runs.
+    pub rotated_logs: Vec<RotatedLog>,
+}
+
+/// A log that its process does not rotate.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct RotatedLog {
+    /// Its name in the instance's folder of logs.
+    pub name: String,
+    /// The size above which it is rotated.
+    pub bytes: i64,
+    /// The signal after which the process opens it anew.
+    pub signal: Option<String>,
 }
 
 impl DesiredProcess {

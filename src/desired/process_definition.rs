@@ -3,7 +3,7 @@
 use super::draft::InstanceDraft;
 use super::launch::LAUNCHER;
 use super::render::Renderer;
-use super::{DesiredFile, DesiredProcess, files, launch, systemd};
+use super::{DesiredFile, DesiredProcess, RotatedLog, files, launch, systemd};
 use crate::diag::{Code, Diag};
 use crate::model::{Cluster, OnChange, Process, RunAs, SupervisorKind};
 use std::collections::BTreeMap;
@@ -91,5 +91,15 @@ fn process(
         reload_signal: spec.reload_signal.clone(),
         reload_command,
         logs: all_logs,
+        rotated_logs: rotated_logs(spec, renderer)?,
     })
+}
+
+fn rotated_logs(spec: &Process, renderer: &mut Renderer<'_>) -> Option<Vec<RotatedLog>> {
+    let mut logs = Vec::new();
+    for rotation in &spec.rotations {
+        let bytes = renderer.number(&rotation.above)?;
+        logs.push(RotatedLog { name: rotation.name.clone(), bytes, signal: rotation.signal.clone() });
+    }
+    Some(logs)
 }

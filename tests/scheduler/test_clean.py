@@ -124,7 +124,8 @@ class Clean(unittest.TestCase):
         log = self.put("log/web/access.log", 0, size=5000)
         held = self.put("log/store/store.log", 0, size=5000)
         script = "import signal, sys; signal.signal(signal.SIGUSR1, lambda *_: sys.exit(3)); print(1, flush=True); signal.pause()"
-        with held.open(), subprocess.Popen([sys.executable, "-c", script], stdout=subprocess.PIPE) as service:
+        output = self.put("log/web/console.log", 0, size=5000)
+        with held.open(), output.open(), subprocess.Popen([sys.executable, "-c", script], stdout=subprocess.PIPE) as service:
             assert service.stdout
             service.stdout.readline()
             started = Path(f"/proc/{service.pid}/stat").read_text().rsplit(")", 1)[1].split()[19]
@@ -136,8 +137,8 @@ class Clean(unittest.TestCase):
             finally:
                 service.send_signal(signal.SIGKILL)
         self.assertFalse(log.exists())
-        self.assertEqual(len(self.names("log/web")), 1)
-        self.assertTrue(held.exists())
+        self.assertEqual(len(self.names("log/web")), 2)
+        self.assertTrue(held.exists() and output.exists())
 
 
 if __name__ == "__main__":

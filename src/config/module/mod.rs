@@ -118,7 +118,7 @@ pub use phases::{Phase, PhaseSetting, Phases};
 pub use port_security::PortSecurity;
 pub use probe::{BrokerProbe, CarriedHeartbeats, Gate, MetadataProbe, Probe, ProbeKind, StatusLine, ValueProbe};
 pub use probe_words::{HeartbeatOrigin, HttpMethod, Parse, ProbeOn};
-pub use process::{Process, ProcessLimits};
+pub use process::{LogRotation, Process, ProcessLimits};
 pub use progress::{ProgressMeasure, ProgressProbe, WaitKind};
 pub use refusals::{DeclarationRules, ObjectionRule, RefusedDeclaration};
 pub use release::{FixConcern, ModuleFix, ReleaseNotes, SecureStarter, Starter, StarterPlugin};

@@ -60,6 +60,21 @@ node! {
             paths = arg("PATH", template(&[])).called("the path of a log file").at_least_one(),
             => paths
         }).many().flatten(),
+        /// A log that the process does not rotate. The launcher does it, and keeps four earlier files.
+        rotations: Vec<LogRotation> = child("rotate", LogRotation::parts()).many(),
+    }
+}
+
+node! {
+    /// A log that the launcher rotates.
+    #[derive(Debug, Clone)]
+    pub struct LogRotation in Scope {
+        /// The file's name in `dirs.log`. `console.log` is copied and emptied; any other is renamed.
+        name: String = arg("NAME", log_name()).called("the name of a log").needed(),
+        /// The size in bytes above which it is rotated.
+        above: Expr = prop("above", expr(&[])).needed(),
+        /// The signal after which the process opens a renamed log anew.
+        signal: Option<String> = prop("signal", signal()).optional("it opens the log for each line"),
     }
 }
 
@@ -94,6 +109,17 @@ fn signal_or_command(reload: &Node<'_>) {
         _ => return,
     };
     reload.cx.report(diag.help("write either reload signal=\"HUP\", or reload \"PROGRAM\" \"ARGUMENT\""));
+}
+
+/// A file in the folder of logs.
+fn log_name() -> Kind<String, Scope> {
+    const WHAT: &str = "a file's name such as \"access.log\"";
+    const HELP: &str = "use letters, digits and `.-_`, without a folder";
+    Kind::new(WHAT, |raw| {
+        let is_plain = |name: &str| name.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '.' | '-' | '_'));
+        let name = raw.value.as_string().filter(|name| is_plain(name) && !name.is_empty());
+        name.map(str::to_owned).ok_or_else(|| ExpectedValue::new(WHAT).help(HELP))
+    })
 }
 
 /// A signal's name without `SIG`.

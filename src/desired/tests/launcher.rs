@@ -41,6 +41,7 @@ impl Sandbox {
             reload_signal: None,
             reload_command: Vec::new(),
             logs: Vec::new(),
+            rotated_logs: Vec::new(),
         };
         Self { prefix, process, limits: ProcessLimits::default(), locks: false, before: "", user: None }
     }

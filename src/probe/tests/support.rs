@@ -277,6 +277,7 @@ fn instance(id: &InstanceId, module: &Arc<Module>, port: u16, expected: usize) -
             reload_signal: None,
             reload_command: Vec::new(),
             logs: Vec::new(),
+            rotated_logs: Vec::new(),
         }),
         unit: String::new(),
         data_dir,

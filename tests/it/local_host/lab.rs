@@ -251,6 +251,7 @@ impl Lab {
                 reload_signal: Some("HUP".to_owned()),
                 reload_command: Vec::new(),
                 logs: vec![format!("{prefix}/log/{role}/own.log")],
+                rotated_logs: Vec::new(),
             }),
             unit: format!("es_cluster-lab:node1:{role}.service"),
             data_dir: format!("{prefix}/data/{role}"),

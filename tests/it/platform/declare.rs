@@ -320,6 +320,7 @@ fn instance(
             reload_signal: Some("HUP".to_owned()),
             reload_command: Vec::new(),
             logs: vec![],
+            rotated_logs: Vec::new(),
         }),
         files: files.into(),
         unit,

@@ -30,6 +30,7 @@ mod declarations;
 mod deletions;
 mod descriptions;
 mod destroy;
+mod disk_use;
 mod disks;
 mod docs;
 mod doubt;

@@ -61,7 +61,7 @@ fn root() -> PathBuf {
 }
 
 /// Files of a folder that are texts, by their names.
-fn texts(folder: &str) -> BTreeMap<String, String> {
+pub fn texts(folder: &str) -> BTreeMap<String, String> {
     fn walk(folder: &Path, found: &mut Vec<PathBuf>) {
         for entry in fs::read_dir(folder).expect("folder").flatten() {
             let path = entry.path();

@@ -12,6 +12,12 @@ impl Prober {
         let backup = module.backup.as_ref().ok_or_else(|| format!("module {} has no `backup`", module.name.value))?;
         let mut scope = self.scope(self.members(service, false), None);
         scope.names.insert("value".to_owned(), started.into());
+        if let Some(check) = backup.check.as_ref().filter(|_| stage == BackupStage::Start) {
+            let verdict = scope.verdict(check).await;
+            if !verdict.holds() {
+                return Ok(verdict);
+            }
+        }
         Ok(scope.verdict(backup.probe(stage)).await)
     }
 }

@@ -172,6 +172,9 @@ fn a_plan_enables_the_repository(platform: &Platform) {
     says(platform.restore(&[]), 1, "mount the share");
     says(lab.esplan(&["status"]), 4, "no snapshot can be taken or restored");
     lab.esapply(&[]).expect(0);
+    // A point of no return.
+    lab.edit("keep \"2h\"", "keep \"1h\"");
+    says(lab.esapply(&[]), 4, "es_cluster-mounted is missing on the elected master");
     assert_eq!(content(&platform.share), empty);
     platform.disable();
     platform.mount();

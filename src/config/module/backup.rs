@@ -26,6 +26,8 @@ node! {
             /// Its path, or `none`.
             folder: Option<Expr> = arg("EXPR", expr(&[])).needed().or_none(),
         }
+        /// Must hold just before each attempt of `start`, such as: all hosts have mounted the folder.
+        check: Option<Probe> = child("check", one_probe(Use::WRITE)).optional(),
         /// Starts a backup. It is repeated until it holds.
         start: Probe = child("start", one_probe(Use::WRITE))
             .needed("a backup needs `start`", "no `start`", "add start { http … }"),

@@ -60,7 +60,7 @@ def first_to_end(folder: Path) -> Optional[Validity]:
             continue
         except (OSError, ValueError, IndexError):
             found.append(Validity(0, 0))
-    return min(found, key=lambda one: one.ends, default=None)
+    return min(found, key=lambda one: one.ends) if found else None
 
 
 def samples_of(declared: Dict[str, Any], now: float) -> List[Sample]:

@@ -4,5 +4,6 @@ import sys
 from pathlib import Path
 
 MODULES = Path(__file__).resolve().parents[2] / "modules"
-FOLDERS = "instance-exporter scheduler shared/collector/audit shared/collector/watch shared/common/http shared/common/metrics"
-sys.path += [str(MODULES / folder) for folder in FOLDERS.split()]
+sys.path += [str(MODULES / module) for module in ("instance-exporter", "scheduler")]
+sys.path += [str(MODULES / "shared/collector" / fragment) for fragment in ("audit", "watch")]
+sys.path += [str(MODULES / "shared/common" / fragment) for fragment in ("http", "metrics")]

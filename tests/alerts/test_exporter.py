@@ -71,7 +71,8 @@ class Certificates(Host):
         path = self.prefix / "tls/kafka" / name
         path.parent.mkdir(parents=True, exist_ok=True)
         command = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=a -days".split()
-        subprocess.run([*command, str(days), "-keyout", self.prefix / "key", "-out", path], check=True, capture_output=True)
+        command += [str(days), "-keyout", self.prefix / "key", "-out", path]
+        subprocess.run(command, check=True, capture_output=True)
 
     def days(self, renew_before=30):
         """The days that are left, and those at which the alert fires."""

@@ -1,4 +1,4 @@
-"""What an indexer publishes of the lines in the index. tests/live/unattended.rs sends the same searches to a real one."""
+"""What an indexer publishes of the lines in the index. tests/live/unattended.rs has a real index."""
 
 import json
 import logging
@@ -19,7 +19,7 @@ ERRORS = {"name": "Errors", "lines": "level:ERROR", "above": 5, "within": 5 * MI
 
 
 class IndexStandIn:
-    """Knows the last heartbeat and the last line of each host, and shows them to a search whose time has their arrival."""
+    """Knows the last heartbeat and the last line of each host, and finds them by their arrival."""
 
     def __init__(self):
         self.now, self.is_down = 1000 * HOUR, False
@@ -61,7 +61,8 @@ class Watch(unittest.TestCase):
 
     def declare(self, alerts=(), **sender):
         senders = [{"name": "shipper@app1", "has_heartbeats": True, "is_audited": False, "sources": [AUDIT], **sender}]
-        (self.folder / "watched.json").write_text(json.dumps({"late_after": 35_000, "alerts": alerts, "senders": senders}))
+        watched = {"late_after": 35_000, "alerts": alerts, "senders": senders}
+        (self.folder / "watched.json").write_text(json.dumps(watched))
 
     def restart(self):
         settings = {"endpoints": [], "index": "lines", "store": "lines-*", "refresh": 5000, "data": str(self.folder)}

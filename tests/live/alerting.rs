@@ -79,7 +79,7 @@ fn converge(lab: &Lab) {
         SearchClient::new(lab, 2, Some(OPS)).send("PUT", "/logs?wait_for_active_shards=2", Some(&json!({})));
     assert_eq!(status, 200, "{answer}");
     let collected = [
-        ("up==1", 10),
+        ("up==1", 13),
         ("elasticsearch_cluster_health_status", 2),
         ("kafka_controller_kafkacontroller_activecontrollercount", 1),
         ("kafka_server_replicamanager_underreplicatedpartitions", 2),

@@ -95,7 +95,14 @@ fn secured_services_are_collected_and_new_targets_need_no_restart() {
     until_from(
         &lab,
         "up==1",
-        &["memcached@node1", "nginx@node1", "node-exporter@node1", "prometheus@node1", "redis@node1"],
+        &[
+            "instance-exporter@node1",
+            "memcached@node1",
+            "nginx@node1",
+            "node-exporter@node1",
+            "prometheus@node1",
+            "redis@node1",
+        ],
     );
     until_from(&lab, "nginx_up==1", &["nginx@node1"]);
     until_from(&lab, "redis_up==1", &["redis@node1"]);
@@ -110,7 +117,7 @@ fn secured_services_are_collected_and_new_targets_need_no_restart() {
     assert_eq!(lab.pid("prometheus", "node1"), prometheus, "it has not restarted");
     lab.esplan(&["--detailed-exitcode"]).expect(0);
     let status = lab.esplan(&["status"]).expect(0).text();
-    assert!(status.contains("7 of 7 targets answer"), "{status}");
+    assert!(status.contains("9 of 9 targets answer"), "{status}");
 
     lab.run("esapply", &["stop", "memcached", "--yes"]).expect(0);
     until_from(&lab, "ALERTS{alertname='InstanceDown'}", &["memcached@node1"]);

@@ -85,7 +85,9 @@ pub(super) fn script(
     set("generation_file", &format!("{}/restart-generation", folders.current()));
     set("folder", &folders.log);
     set("console", &console(folders));
-    set("console_limit", &CONSOLE_LIMIT.to_string());
+    // The plain rotation at a start would overwrite the newest file that `rotate.sh` has kept.
+    let rotates_console = process.rotated_logs.iter().any(|log| console(folders).ends_with(&format!("/{}", log.name)));
+    set("console_limit", &if rotates_console { i64::MAX.to_string() } else { CONSOLE_LIMIT.to_string() });
     set("user", run_as.map_or("", |run_as| &run_as.user));
     let group = run_as.and_then(|run_as| run_as.group.as_deref());
     if let Some(group) = group {

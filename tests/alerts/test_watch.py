@@ -66,20 +66,24 @@ class Watch(unittest.TestCase):
 
     def restart(self):
         settings = {"endpoints": [], "index": "lines", "store": "lines-*", "refresh": 5000, "data": str(self.folder)}
-        self.work = Work({**settings, "watched": self.folder / "watched.json"})
+        self.work = Work({**settings, "of_host": "", "run": self.folder, "watched": self.folder / "watched.json"})
         self.work.index = self.index
         self.work.prepare()
 
     def after(self, time, heartbeat_age=0, has_line=False):
-        """Lets time pass in rounds of at most 10 minutes, and returns the last metrics. `None` is no heartbeat."""
-        for step in [10 * MINUTE] * (time // (10 * MINUTE)) + [time % (10 * MINUTE)]:
+        """Lets time pass in rounds of at most 4 minutes, and returns the last metrics. `None` is no heartbeat."""
+        for step in [4 * MINUTE] * (time // (4 * MINUTE)) + [time % (4 * MINUTE)]:
             self.index.now += step
             if heartbeat_age is not None:
                 self.index.heartbeats["app1"] = self.index.now - heartbeat_age, self.index.now
             if has_line:
                 self.index.lines["app1"] = 0, self.index.now
-            metrics = self.work.round()
+            self.work.round()
             self.work.save()
+        return self.published()
+
+    def published(self):
+        metrics = json.loads((self.folder / "metrics.json").read_text())
         return {labels.get("what", name): value for name, labels, value in metrics}
 
     def test_a_source_is_quiet_after_its_time_also_across_a_restart(self):
@@ -97,7 +101,8 @@ class Watch(unittest.TestCase):
         self.after(HOUR, has_line=True)
         metrics = self.after(8 * HOUR, heartbeat_age=None)
         self.assertEqual(metrics["heartbeat_overdue_seconds"], 8 * 3600 - 35)
-        self.assertLess(metrics["source_overdue_seconds"], 0)
+        self.assertEqual(metrics["source_overdue_seconds"], -6 * 3600)
+        self.assertEqual(self.after(0)["source_overdue_seconds"], -6 * 3600, "the host is back")
 
     def test_a_host_without_heartbeats_is_timed_by_the_clock(self):
         self.declare(has_heartbeats=False)
@@ -105,10 +110,32 @@ class Watch(unittest.TestCase):
         metrics = self.after(7 * HOUR, heartbeat_age=None)
         self.assertEqual((metrics["source_overdue_seconds"], metrics.get("heartbeat_overdue_seconds")), (3600, None))
 
-    def test_a_time_that_was_not_read_makes_no_source_quiet(self):
-        self.after(HOUR, has_line=True)
-        self.index.now += 9 * HOUR
-        self.assertEqual(self.after(0)["source_overdue_seconds"], -5 * 3600)
+    def test_a_time_that_was_not_read_neither_begins_nor_ends_an_alert(self):
+        for has_heartbeats, counted_hours in [(True, 0), (False, 1)]:
+            self.declare(has_heartbeats=has_heartbeats)
+            for quiet_hours in (1, 9):
+                self.after(MINUTE, has_line=True)
+                self.after(quiet_hours * HOUR)
+                self.index.now += 9 * HOUR
+                self.assertEqual(self.after(0)["source_overdue_seconds"], (quiet_hours + counted_hours - 6) * 3600)
+
+    def test_heartbeats_are_published_before_a_slow_search_ends(self):
+        self.declare([ERRORS])
+        search, meanwhile = self.index.search, []
+
+        def slow(body):
+            if "track_total_hits" in body:
+                meanwhile.append(self.published())
+            return search(body)
+
+        self.index.search = slow
+        self.after(0)
+        self.assertIn("heartbeat_overdue_seconds", meanwhile[0])
+
+    def test_a_shipper_without_any_report_has_unknown_files(self):
+        self.declare(is_audited=True)
+        (self.folder / "ledger.json").write_text(json.dumps(asdict(Ledger(self.index.now))))
+        self.assertEqual(self.after(0)["files_incomplete"], 1)
 
     def test_old_heartbeats_that_arrive_are_late(self):
         self.after(0)

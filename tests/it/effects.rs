@@ -70,7 +70,8 @@ fn lines_for_metrics(module: &str) -> Option<&'static str> {
 
 /// The file with the roles on which a parameter of the flow is tried; `None` for other modules.
 fn roles_of_flow(module: &str, param: &str) -> Option<&'static str> {
-    const OF_INDEX: [&str; 7] = ["index", "shards", "replicas", "refresh", "field", "keep", "python"];
+    const OF_INDEX: [&str; 10] =
+        ["index", "shards", "replicas", "refresh", "field", "keep", "fill", "keep-at-least", "warm-after", "python"];
     let needs_index = module == "shipper" && (param.starts_with("search-") || OF_INDEX.contains(&param));
     FOR_FLOW.contains(&module).then_some(if needs_index { "without-kafka.kdl" } else { "through-kafka.kdl" })
 }

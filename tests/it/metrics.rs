@@ -62,7 +62,7 @@ fn the_exports_of_an_own_module_become_files_for_an_own_prometheus() {
         "instance": "shop@node2", "cluster": "own", "job": "shop", "service": "shop", "role": "shop", "host": "node2",
         "zone": "a", "__metrics_path__": "/numbers", "__param_format": "text",
     });
-    assert_eq!(targets.as_array().map(Vec::len), Some(2), "{targets}");
+    assert_eq!(targets.as_array().map(Vec::len), Some(4), "two shops, and the exporters of their hosts: {targets}");
     assert_eq!(targets[1], json!({ "targets": ["10.0.0.2:8000"], "labels": labels }));
     let rules = text("rules.yml");
     assert!(rules.contains("shop_goods{cluster=\\\"own\\\",job=\\\"shop\\\"} == 0\"\n        for: \"1s\""), "{rules}");

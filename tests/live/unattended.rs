@@ -49,7 +49,7 @@ roles {
 /// The usual times are minutes.
 const SOONER: &str = r#"interval "5s"
         alert "CertificateNotRenewed" for="0s"; alert "CertificateExpires" for="0s"; alert "JobFailed" for="10s"
-        alert "JobLate" for="0s"; alert "SourceQuiet" for="10s"; alert "FilesIncomplete" for="30s"
+        alert "JobLate" for="0s"; alert "SourceQuiet" for="10s"; alert "FilesIncomplete" for="50s"
         alert "HeartbeatsLate" for="30s"; alert "LagGrows" for="40s"; alert "LinesDoNotArrive" for="20s"
         alert "LinesNotWatched" for="20s"; alert "InstanceDown" for="20s"; alert "CollectorCannotSend" for="2m""#;
 
@@ -232,21 +232,23 @@ impl Platform {
         signal(pulse, "CONT");
         self.until_it_ends("HeartbeatsLate");
 
-        self.a_slow_indexer_lags();
-
         self.ask_search("PUT", "/lines-*/_settings", Some(&json!({"index.blocks.write": true})));
         self.webhook.until_it_hears("no line of any host arrives in lines-*; esplan status");
         let kafka = lab.pid("kafka", "node1");
         signal(kafka, "STOP");
         self.ask_search("PUT", "/lines-*/_settings", Some(&json!({"index.blocks.write": false})));
         self.webhook.until_it_hears("kafka@node1 does not answer");
-        self.until_it_holds("min(es_cluster_heartbeat_overdue_seconds)>60");
+        self.until_it_holds("min(es_cluster_heartbeat_overdue_seconds)>75");
         let about_lines = "ALERTS{alertname=~'Lines.*|HeartbeatsLate|FilesIncomplete|CollectorCannotSend'}";
         assert_eq!(self.samples(about_lines), [] as [Value; 0], "the outage of Kafka has its own alert");
 
+        signal(kafka, "CONT");
+        self.until_it_holds("count(es_cluster_heartbeat_overdue_seconds<0)==2");
+
+        self.a_slow_indexer_lags();
+
         self.ask_search("DELETE", "/_plugins/_security/api/roles/es_cluster-indexer", None);
         self.webhook.until_it_hears("indexer can't search lines-* for heartbeats and sources");
-        signal(kafka, "CONT");
     }
 
     /// The Collector of the last indexer runs for a twentieth of the time.

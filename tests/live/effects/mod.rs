@@ -174,7 +174,8 @@ fn each_parameter_does_what_the_table_says() {
     let (store, in_store) = ("redis on=\"node1\"", |param: &str| seen::in_redis(&lab, param));
     each(&lab, "redis", store, &[("password", "turned off again it can't be asked: last of all, below")], &in_store);
     let tls = "it needs a certificate of a CA; tests/live/secured.rs";
-    let except = [("certificate", tls), ("key", tls), ("ca", tls), ("server-name", tls)];
+    let rotation = ("log-size", "the launcher uses it; tests/it/disk_use/rotation.rs");
+    let except = [rotation, ("certificate", tls), ("key", tls), ("ca", tls), ("server-name", tls)];
     each(&lab, "nginx", "nginx on=\"node1\"", &except, &|param| seen::in_nginx(&lab, param));
 
     // An instance that runs without a password is still probed, and has one after its restart.

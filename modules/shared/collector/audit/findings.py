@@ -57,6 +57,14 @@ def of_shipper(host: str, shipper: ShipperLedger, due: int) -> Iterator[Finding]
         yield from of_file(host, entries, due)
 
 
+def of_name(ledger: Ledger, name: str, due: int) -> Iterator[Finding]:
+    """The findings of the shipper `ROLE@HOST`."""
+    if name in ledger.shippers:
+        yield from of_shipper(host_of(name), ledger.shippers[name], due)
+    else:
+        yield Finding(host_of(name), "", "", "has sent no report, so its files are unknown", "unknown")
+
+
 def rows_of(host: str, shipper: ShipperLedger) -> Iterator[Dict[str, Any]]:
     """Of a part that has partly arrived, the bytes are estimated from its share of lines."""
     under_way: Dict[str, int] = Counter()
@@ -71,12 +79,9 @@ def account(ledger: Ledger, shippers: List[str], due: int) -> Dict[str, Any]:
     findings: List[Finding] = []
     rows: List[Dict[str, Any]] = []
     for name in shippers:
-        host = host_of(name)
+        findings += of_name(ledger, name, due)
         if name in ledger.shippers:
-            findings += of_shipper(host, ledger.shippers[name], due)
-            rows += rows_of(host, ledger.shippers[name])
-        else:
-            findings.append(Finding(host, "", "", "has sent no report, so its files are unknown", "unknown"))
+            rows += rows_of(host_of(name), ledger.shippers[name])
     return summary(rows, findings)
 
 

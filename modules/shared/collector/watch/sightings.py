@@ -10,6 +10,9 @@ from ledger import host_of
 
 Sender = Dict[str, Any]
 
+# A longer time between two heartbeats was an outage of their host, of the flow, or of this program.
+INTERRUPTION = 300_000
+
 
 def source_key(host: str, source: str) -> str:
     return f"{source}@{host}"
@@ -29,26 +32,30 @@ class Sightings:
         return cls(int(saved["read_until"]), heartbeats, lines)
 
     def expect(self, senders: List[Sender], since: int, now: int) -> None:
-        """Keeps only what is declared, before the index is read from `since` on.
-
-        A time that was not read counts as one with lines, and so does the time before a source was declared.
-        """
-        unread_until = since if self.read_until < since else 0
-
-        def known(times: Dict[str, int], key: str) -> int:
-            # The clock may have been set back.
-            return min(max(times.get(key, now), unread_until), now)
-
+        """Keeps only what is declared, before the index is read from `since` on. The clock may have been set back."""
         hosts = [host_of(one["name"]) for one in senders if one["has_heartbeats"]]
         keys = [source_key(host_of(one["name"]), source["name"]) for one in senders for source in one["sources"]]
         # A new host is given no time: an instance that has just begun to watch would hide what the others know.
         self.heartbeats = {host: min(self.heartbeats.get(host, since), now) for host in hosts}
-        self.lines = {key: known(self.lines, key) for key in keys}
+        self.lines = {key: min(self.lines.get(key, now), now) for key in keys}
+        if self.read_until < since:
+            for host in {host_of(key) for key in keys}.difference(hosts):
+                self.leave_out(host, self.read_until, since)
 
     def saw_heartbeat(self, host: str, written: int, arrived: int) -> None:
-        if host in self.heartbeats:
-            # The clock of its host may be ahead.
-            self.heartbeats[host] = max(self.heartbeats[host], min(written, arrived))
+        if host not in self.heartbeats:
+            return
+        # The clock of its host may be ahead.
+        last, newest = self.heartbeats[host], min(written, arrived)
+        if newest - last > INTERRUPTION:
+            self.leave_out(host, last, newest)
+        self.heartbeats[host] = max(last, newest)
+
+    def leave_out(self, host: str, start: int, end: int) -> None:
+        """A time of which nothing is known makes no source of the host more or less quiet."""
+        for key, last in self.lines.items():
+            if host_of(key) == host and last < end:
+                self.lines[key] = min(last + end - start, end)
 
     def saw_line(self, host: str, source: str, arrived: int) -> None:
         key = source_key(host, source)

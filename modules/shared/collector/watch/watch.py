@@ -10,15 +10,15 @@ from dataclasses import asdict
 from threading import Event
 from typing import Any, Dict, Iterator, List, Set, Tuple
 
-from findings import of_shipper
+from findings import of_name
 from http_client import Access, Client
 from ledger import Ledger, host_of
 from line_index import FAILURES, GRACE, LineIndex, all_of, arrived_since
 from metrics_file import Metric, publish
 from sightings import Sender, Sightings
 
-# Seconds between two rounds, and for one request.
-EVERY, TIMEOUT = 10, 30
+# Seconds between two rounds, and for one request to one of three nodes. Published metrics count for two minutes.
+EVERY, TIMEOUT = 10, 20
 # Seconds for which the last result stands while rounds fail, so that one failure ends no alert.
 RESULT_STANDS = 60
 HOUR = 3_600_000
@@ -57,8 +57,9 @@ class Work:
         self.grace: int = GRACE + settings["refresh"]
         self.path = os.path.join(settings["data"], "sightings.json")
         self.sightings = Sightings()
-        # By `what`: the last result with its time, and the last failure that was logged.
-        self.results: Dict[str, Tuple[float, List[Metric]]] = {}
+        # By `what`: its metrics, the time of its last success, and its last failure that was logged.
+        self.results: Dict[str, List[Metric]] = {}
+        self.succeeded_at: Dict[str, float] = {}
         self.failures: Dict[str, str] = {}
 
     def prepare(self) -> None:
@@ -73,7 +74,7 @@ class Work:
     def run(self, ended: Event) -> None:
         while not ended.is_set():
             try:
-                publish(self.settings["run"], self.round())
+                self.round()
                 self.save()
             except FAILURES as error:
                 self.log_once("metrics", f"the metrics of lines can't be written: {error}")
@@ -89,28 +90,40 @@ class Work:
             logging.error("%s", message)
         self.failures[what] = message
 
-    def round(self) -> List[Metric]:
+    def round(self) -> None:
+        """Publishes after each search, so that slow ones do not outdate the results of the others."""
         with open(self.settings["watched"], encoding="utf-8") as file:
             watched = json.load(file)
-        metrics = self.attempt(FLOW, self.of_flow(watched["senders"], watched["late_after"]))
-        searches = {f"the alert {alert['name']}": self.of_alert(alert) for alert in watched["alerts"]}
+        searches = {FLOW: self.of_flow(watched["senders"], watched["late_after"])}
         searches[FILES] = self.of_files([one["name"] for one in watched["senders"] if one["is_audited"]])
+        searches.update({f"the alert {alert['name']}": self.of_alert(alert) for alert in watched["alerts"]})
+        self.results = {what: result for what, result in self.results.items() if what in searches}
         for what, search in searches.items():
-            # An index that does not answer is one cause, and is not asked further.
-            metrics += self.standing(what) if FLOW in self.failures else self.attempt(what, search)
-        return [(name, {**labels, "store": self.settings["store"]}, value) for name, labels, value in metrics]
+            if what == FLOW or FLOW not in self.failures:
+                self.attempt(what, search)
+            elif not self.stands(what):
+                # An index that does not answer is one cause, and is not asked further.
+                self.results.pop(what, None)
+            self.publish_results()
 
-    def attempt(self, what: str, search: Iterator[Metric]) -> List[Metric]:
+    def attempt(self, what: str, search: Iterator[Metric]) -> None:
+        labels = {"what": what, "of_host": self.settings["of_host"]}
         try:
-            self.results[what] = time.monotonic(), [*search, ("lines_watched", {"what": what}, 1)]
+            self.results[what] = [*search, ("lines_watched", labels, 1)]
+            self.succeeded_at[what] = time.monotonic()
             self.failures.pop(what, None)
         except FAILURES as error:
             self.log_once(what, f"the index can't be searched for {what}: {error}")
-        return self.standing(what) or [("lines_watched", {"what": what}, 0)]
+            if not self.stands(what):
+                self.results[what] = [("lines_watched", labels, 0)]
 
-    def standing(self, what: str) -> List[Metric]:
-        read_at, metrics = self.results.get(what, (0.0, []))
-        return list(metrics) if time.monotonic() - read_at < RESULT_STANDS else []
+    def stands(self, what: str) -> bool:
+        return what in self.succeeded_at and time.monotonic() - self.succeeded_at[what] < RESULT_STANDS
+
+    def publish_results(self) -> None:
+        metrics = (metric for result in self.results.values() for metric in result)
+        store = {"store": self.settings["store"]}
+        publish(self.settings["run"], ((name, {**labels, **store}, value) for name, labels, value in metrics))
 
     def of_flow(self, senders: List[Sender], late_after: int) -> Iterator[Metric]:
         now = self.index.clock()
@@ -168,11 +181,10 @@ class Work:
         return {(host_of(name), source) for name in known for source, _, _ in shippers[name].latest.obstacles}
 
     def of_files(self, shippers: List[str]) -> Iterator[Metric]:
-        """A shipper without any report has not started yet, or its heartbeats are late."""
         ledger = self.ledger() if shippers else Ledger()
         faults: Dict[str, Set[str]] = defaultdict(set)
-        for name in (name for name in shippers if name in ledger.shippers):
-            findings = of_shipper(host_of(name), ledger.shippers[name], ledger.read_until - self.grace)
+        for name in shippers:
+            findings = of_name(ledger, name, ledger.read_until - self.grace)
             faults[host_of(name)].update(one.path for one in findings if one.kind != "note")
         for host, paths in faults.items():
             yield "files_incomplete", {"sender": host}, len(paths)

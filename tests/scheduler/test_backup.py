@@ -52,6 +52,8 @@ class StandIn:
         # The errors of the next checks of the share, each empty for a success; further ones succeed.
         self.mount_errors: List[str] = []
 
+    tiers = ("hot", "warm")
+
     def read(self, path: str) -> Any:
         name = path.rsplit("/", 1)[1]
         if path == "/_snapshot/vault":
@@ -63,6 +65,8 @@ class StandIn:
             described = {"indices": self.content + self.stream_indices, "data_streams": self.streams}
             listed = [{"snapshot": one, "state": state, **described} for one, state in chosen.items()]
             return {"snapshots": listed} if listed else {}
+        if path == "/_nodes":
+            return {"nodes": {tier: {"attributes": {"box_type": tier}} for tier in self.tiers}}
         if name == "metadata":
             indices = {index: {"state": state} for index, state in self.indices.items()}
             stored = {"type": "fs", "settings": self.registered, "generation": self.generation}
@@ -230,6 +234,11 @@ class Restores(WithStandIn):
         self.refused("missing on search@node2")
 
     @mock.patch.dict("os.environ", ES_CLUSTER_LINE_INDICES='["lines"]')
+    def test_an_index_needs_no_tier_that_the_service_lacks(self) -> None:
+        self.service.tiers = ("hot",)
+        self.restore("logs-1", "--from=ours-2000")
+        self.assertEqual(self.service.last_body["ignore_index_settings"], ["index.routing.allocation.require.box_type"])
+
     def test_a_restore_says_how_its_lines_are_found(self) -> None:
         self.service.content += ["lines-2026.01.30", "lines-2026.01.31", "lines-2026.13.01"]
         search = "esplan lines --since 2026-01-30T00:00:00Z --until 2026-02-01T00:00:00Z"

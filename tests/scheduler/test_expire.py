@@ -132,6 +132,16 @@ class Keep(unittest.TestCase):
         run(expire.expire, self.service, KEEP)
         self.assertEqual(self.service.ages(), [*range(30), 31])
 
+    def test_an_account_that_may_not_read_the_mark_still_deletes_and_says_so(self) -> None:
+        def forbid_settings(_method: str, path: str) -> None:
+            if "_settings" in path:
+                raise Refused(403, "no permissions")
+
+        self.service.before = forbid_settings
+        has_succeeded, output, _ = run(expire.expire, self.service, KEEP)
+        self.assertEqual((has_succeeded, self.service.ages()), (True, [*range(30)]))
+        self.assertIn("counts as never restored: no permissions", output)
+
     def test_a_mark_that_is_no_time_keeps_the_index(self) -> None:
         self.oldest.settings[expire.RESTORED] = "yesterday"
         self.assertIn("number of seconds", run(expire.expire, self.service, KEEP)[1])

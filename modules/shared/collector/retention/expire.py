@@ -16,10 +16,18 @@ from http_client import Client, Refused
 
 # `esapply restore` sets it to the second of the restore.
 RESTORED = "index.routing.allocation.exclude.es_cluster_restored"
+FORBIDDEN = 403
 
 
 def was_restored_within(client: Client, index: str, seconds: int) -> bool:
-    restored = index_setting(client, index, RESTORED)
+    try:
+        restored = index_setting(client, index, RESTORED)
+    except Refused as refusal:
+        if refusal.status != FORBIDDEN:
+            raise
+        # An account with the rights that earlier releases asked for must not let the disks fill up.
+        print(f"{index} counts as never restored: {refusal}", file=sys.stderr)
+        return False
     try:
         return int(restored or 0) > time.time() - seconds
     except (TypeError, ValueError):
@@ -74,7 +82,7 @@ class Expiry:
         reading = disks.read(client, prefix) if self.is_dry_run else disks.read_settled(client, prefix, percent)
         if reading.silent_nodes:
             self.fail(f"the disks of {reading.silent_nodes} of the nodes are unknown; see `esplan status`")
-        self.metrics = {"deleted_early": 0, "over_fill": 0}
+        self.metrics = {"deleted_early": 0} if reading.silent_nodes else {"deleted_early": 0, "over_fill": 0}
         # An index of the reading that is not listed has just been deleted by another host, unless it is not ours.
         indices = self.indices()
         stored = {index for disk in reading.disks.values() for index in disk.indices}

@@ -248,6 +248,9 @@ class Restore:
         names = self.names + [index for name in self.names for index in newest_index(self.snapshot, name)]
         request: Dict[str, Any] = {"indices": names, "ignore_unavailable": True, "include_global_state": False}
         request["index_settings"] = {RESTORED: str(int(time.time()))}
+        if not self.has_tiers():
+            # No node would take an index that needs a tier.
+            request["ignore_index_settings"] = ["index.routing.allocation.require.box_type"]
         if self.wanted.new_name:
             # Only the beginning: the indices of a data stream keep their numbers.
             request.update(rename_pattern=rf"^\Q{self.names[0]}\E", rename_replacement=self.wanted.new_name)
@@ -255,6 +258,10 @@ class Restore:
             request.update(rename_pattern="(.+)", rename_replacement=self.wanted.prefix + "$1")
         # An alias of both the copy and the original would find each document twice.
         return {**request, "include_aliases": "rename_pattern" not in request}
+
+    def has_tiers(self) -> bool:
+        nodes = self.service.get("/_nodes?filter_path=nodes.*.attributes.box_type").get("nodes", {})
+        return {"hot", "warm"} <= {node["attributes"]["box_type"] for node in nodes.values()}
 
     def restore(self) -> None:
         target = self.repository.path(self.snapshot["snapshot"], "_restore") + "?wait_for_completion=true"

@@ -233,12 +233,12 @@ class Restores(WithStandIn):
         self.service.mount_errors = [NO_MARKER]
         self.refused("missing on search@node2")
 
-    @mock.patch.dict("os.environ", ES_CLUSTER_LINE_INDICES='["lines"]')
     def test_an_index_needs_no_tier_that_the_service_lacks(self) -> None:
         self.service.tiers = ("hot",)
         self.restore("logs-1", "--from=ours-2000")
         self.assertEqual(self.service.last_body["ignore_index_settings"], ["index.routing.allocation.require.box_type"])
 
+    @mock.patch.dict("os.environ", ES_CLUSTER_LINE_INDICES='["lines"]')
     def test_a_restore_says_how_its_lines_are_found(self) -> None:
         self.service.content += ["lines-2026.01.30", "lines-2026.01.31", "lines-2026.13.01"]
         search = "esplan lines --since 2026-01-30T00:00:00Z --until 2026-02-01T00:00:00Z"

@@ -55,5 +55,5 @@ fn a_job_has_all_its_files_or_does_not_run() {
         tar.append_data(&mut header, name, &b"x"[..]).expect("an archive");
     }
     let archive = tar.into_inner().expect("an archive");
-    only_whole(JOBS, "job work '' 100 /bin/sh -c 'touch ../../ran'", &archive, "ran");
+    only_whole(JOBS, "job work '' 100 '' /bin/sh -c 'touch ../../ran'", &archive, "ran");
 }

@@ -75,7 +75,7 @@ fn each_cause_raises_one_alert_also_without_a_host() {
     let Platform { lab, webhook } = platform;
     let lasting = ["CertificateExpires", "CertificateNotRenewed", "JobFailed", "ManyErrors"];
     let passing = ["FilesIncomplete", "HeartbeatsLate", "JobLate", "LagGrows", "LinesDoNotArrive", "SourceQuiet"];
-    let expected = BTreeSet::from_iter(lasting.into_iter().chain(passing).chain(["LinesNotWatched"]));
+    let expected: BTreeSet<_> = lasting.into_iter().chain(passing).chain(["LinesNotWatched"]).collect();
     let heard = webhook.firing();
     println!("{:#?}", webhook.heard());
     let of_lost_host = |host: Option<&String>| host.is_some_and(|host| host == "node3");
@@ -138,7 +138,7 @@ impl Platform {
         let waivers =
             ["quorum-outage", "kafka.only-copy", "opensearch.only-copy"].map(|rule| format!("--waive={rule}=one"));
         let restart = ["restart", "all", "--yes"].into_iter().chain(waivers.iter().map(String::as_str));
-        self.lab.run("esapply", &Vec::from_iter(restart)).expect(0);
+        self.lab.run("esapply", &restart.collect::<Vec<_>>()).expect(0);
         self.until_it_holds("count(es_cluster_heartbeat_overdue_seconds<0)==6");
         for name in ["FilesIncomplete", "LinesNotWatched", "LagGrows"] {
             self.until_it_ends(name);

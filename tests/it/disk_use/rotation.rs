@@ -170,7 +170,7 @@ fn as_root_logs_are_rotated_by_the_user_of_the_service_and_not_through_links() {
 fn only_a_file_in_the_folder_of_logs_can_be_rotated() {
     for name in ["../other.log", "*.log", "a b.log", ""] {
         let process = format!("command \"/bin/sh\"; rotate \"{name}\" above=\"5\"");
-        let mistakes = platform(Path::new("/opt/logs"), &process).err().expect(name);
+        let mistakes = platform(Path::new("/opt/logs"), &process).expect_err(name);
         assert!(mistakes.contains("without a folder"), "{mistakes}");
     }
 }

@@ -16,7 +16,8 @@ use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-/// The alerts about the state of this machine are off.
+/// The alerts about the state of this machine are off. `group-interval` keeps its default: the second Alertmanager waits 15 s
+/// before it sends, and with a shorter interval it would repeat an alert that has ended meanwhile.
 const CLUSTER: &str = r#"
 cluster "{cluster}" { user "es_cluster" per-service=#true; supervisor "supervisord"; }
 versions {
@@ -37,7 +38,7 @@ roles {
     shipper on="node[1-3]" { logs "app" files="/opt/apps/app.log /opt/apps/flood.log"; }
     pulse on="node[1-3]" { burst 1; }
     indexer on="node[2-3]" { refresh "1s"; }
-    alertmanager on="node[2-3]" { webhook "test" url="{webhook}"; group-wait "1s"; group-interval "2s"; }
+    alertmanager on="node[2-3]" { webhook "test" url="{webhook}"; group-wait "1s"; }
     prometheus on="node[2-3]" {
         interval "10s"
         alert "SearchDiskAboveWatermark" off=#true; alert "MemoryFull" off=#true; alert "ClockSkew" off=#true
@@ -85,7 +86,7 @@ fn each_cause_raises_one_alert_also_without_a_host() {
     let names = names.iter().map(|alert| alert.labels["alertname"].as_str());
     assert_eq!(names.filter(|name| *name != "AlertmanagerClusterSplit").collect::<BTreeSet<_>>(), expected);
     for name in expected {
-        assert_eq!(webhook.deliveries(name), 1, "{name}");
+        assert_eq!(webhook.deliveries(name), 1, "{name}: {:#?}", webhook.messages());
     }
     webhook.end();
     drop(lab);

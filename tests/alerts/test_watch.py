@@ -36,7 +36,7 @@ class IndexStandIn:
             if "level:(" in json.dumps(body):
                 raise Refused(400, "Failed to parse query")
             return {"hits": {"total": {"value": 7}}}
-        in_time, kind = body["query"]["bool"]["filter"]
+        in_time, kind, *_ = body["query"]["bool"]["filter"]
         known = self.heartbeats if "exists" in kind else self.lines
         buckets = [
             {"key": host, "written": {"value": written}, "arrived": {"value": arrived}}
@@ -110,14 +110,16 @@ class Watch(unittest.TestCase):
         metrics = self.after(7 * HOUR, heartbeat_age=None)
         self.assertEqual((metrics["source_overdue_seconds"], metrics.get("heartbeat_overdue_seconds")), (3600, None))
 
-    def test_a_time_that_was_not_read_neither_begins_nor_ends_an_alert(self):
-        for has_heartbeats, counted_hours in [(True, 0), (False, 1)]:
+    def test_a_long_pause_ends_no_alert_and_misses_no_line(self):
+        for has_heartbeats in (True, False):
             self.declare(has_heartbeats=has_heartbeats)
-            for quiet_hours in (1, 9):
-                self.after(MINUTE, has_line=True)
-                self.after(quiet_hours * HOUR)
-                self.index.now += 9 * HOUR
-                self.assertEqual(self.after(0)["source_overdue_seconds"], (quiet_hours + counted_hours - 6) * 3600)
+            self.after(MINUTE, has_line=True)
+            self.after(9 * HOUR)
+            self.index.now += 3 * HOUR
+            self.assertGreaterEqual(self.after(0)["source_overdue_seconds"], 3 * 3600)
+            self.index.lines["app1"] = 0, self.index.now + HOUR
+            self.index.now += 3 * HOUR
+            self.assertEqual(self.after(0)["source_overdue_seconds"], -4 * 3600)
 
     def test_heartbeats_are_published_before_a_slow_search_ends(self):
         self.declare([ERRORS])
@@ -128,9 +130,10 @@ class Watch(unittest.TestCase):
                 meanwhile.append(self.published())
             return search(body)
 
-        self.index.search = slow
         self.after(0)
-        self.assertIn("heartbeat_overdue_seconds", meanwhile[0])
+        self.index.search = slow
+        self.after(MINUTE, heartbeat_age=None)
+        self.assertEqual((meanwhile[0]["heartbeat_overdue_seconds"], meanwhile[0]["lines_matching"]), (25, 7))
 
     def test_a_shipper_without_any_report_has_unknown_files(self):
         self.declare(is_audited=True)

@@ -38,9 +38,6 @@ class Sightings:
         # A new host is given no time: an instance that has just begun to watch would hide what the others know.
         self.heartbeats = {host: min(self.heartbeats.get(host, since), now) for host in hosts}
         self.lines = {key: min(self.lines.get(key, now), now) for key in keys}
-        if self.read_until < since:
-            for host in {host_of(key) for key in keys}.difference(hosts):
-                self.leave_out(host, self.read_until, since)
 
     def saw_heartbeat(self, host: str, written: int, arrived: int) -> None:
         if host not in self.heartbeats:
@@ -52,7 +49,7 @@ class Sightings:
         self.heartbeats[host] = max(last, newest)
 
     def leave_out(self, host: str, start: int, end: int) -> None:
-        """A time of which nothing is known makes no source of the host more or less quiet."""
+        """A time without heartbeats makes no source of the host more or less quiet."""
         for key, last in self.lines.items():
             if host_of(key) == host and last < end:
                 self.lines[key] = min(last + end - start, end)

@@ -22,7 +22,7 @@ EVERY, TIMEOUT = 10, 20
 # Seconds for which the last result stands while rounds fail, so that one failure ends no alert.
 RESULT_STANDS = 60
 HOUR = 3_600_000
-# Most milliseconds that a round reads after a pause.
+# Most milliseconds that a round reads of all hosts after a pause.
 LONGEST_READ = HOUR
 # Milliseconds after which the audit's ledger is too old to be believed.
 LEDGER_STANDS = 300_000
@@ -98,12 +98,17 @@ class Work:
         searches[FILES] = self.of_files([one["name"] for one in watched["senders"] if one["is_audited"]])
         searches.update({f"the alert {alert['name']}": self.of_alert(alert) for alert in watched["alerts"]})
         self.results = {what: result for what, result in self.results.items() if what in searches}
+        # The file of the last process has all results, and stands until this one has.
+        is_first = not self.results
         for what, search in searches.items():
             if what == FLOW or FLOW not in self.failures:
                 self.attempt(what, search)
             elif not self.stands(what):
                 # An index that does not answer is one cause, and is not asked further.
                 self.results.pop(what, None)
+            if not is_first:
+                self.publish_results()
+        if is_first:
             self.publish_results()
 
     def attempt(self, what: str, search: Iterator[Metric]) -> None:
@@ -156,11 +161,20 @@ class Work:
             for source in sender["sources"]:
                 hosts_by_source[source["name"]].append(host_of(sender["name"]))
         for name, names in hosts_by_source.items():
-            query = all_of(arrived_since(since), {"term": {"source": name}})
-            hosts = by_value("host", names, {"arrived": newest("arrived")})
-            for host in buckets(self.index.search({"size": 0, "query": query, "aggs": {"hosts": hosts}}), "hosts"):
-                sightings.saw_line(host["key"], name, int(host["arrived"]["value"]))
+            without_lines = self.read_source(name, names, since)
+            if without_lines and last_round - self.grace < since:
+                # After a long pause. These hosts have few lines, so the search over all of it is small.
+                self.read_source(name, without_lines, last_round - self.grace)
         sightings.read_until = now
+
+    def read_source(self, name: str, hosts: List[str], since: int) -> List[str]:
+        """Returns those of the hosts that have no line."""
+        query = all_of(arrived_since(since), {"term": {"source": name}}, {"terms": {"host": hosts}})
+        by_host = by_value("host", hosts, {"arrived": newest("arrived")})
+        found = buckets(self.index.search({"size": 0, "query": query, "aggs": {"hosts": by_host}}), "hosts")
+        for host in found:
+            self.sightings.saw_line(host["key"], name, int(host["arrived"]["value"]))
+        return sorted(set(hosts).difference(host["key"] for host in found))
 
     def ledger(self) -> Ledger:
         with open(os.path.join(self.settings["data"], "ledger.json"), encoding="utf-8") as file:

@@ -122,6 +122,8 @@ class Restore:
         self.targets = {name: wanted.new_name or (wanted.prefix or "") + name for name in self.names}
         state = self.service.get("/_cluster/state/metadata?filter_path=metadata.indices.*.state")
         self.states = {name: one["state"] for name, one in state.get("metadata", {}).get("indices", {}).items()}
+        nodes = self.service.get("/_nodes?filter_path=nodes.*.attributes.box_type").get("nodes", {})
+        self.has_tiers = len({node["attributes"]["box_type"] for node in nodes.values()}) > 1
         has_streams = set(self.names) & set(snapshot.get("data_streams", []))
         streams = self.service.get("/_data_stream")["data_streams"] if has_streams else []
         self.streams = {stream["name"]: [one["index_name"] for one in stream["indices"]] for stream in streams}
@@ -248,7 +250,7 @@ class Restore:
         names = self.names + [index for name in self.names for index in newest_index(self.snapshot, name)]
         request: Dict[str, Any] = {"indices": names, "ignore_unavailable": True, "include_global_state": False}
         request["index_settings"] = {RESTORED: str(int(time.time()))}
-        if not self.has_tiers():
+        if not self.has_tiers:
             # No node would take an index that needs a tier.
             request["ignore_index_settings"] = ["index.routing.allocation.require.box_type"]
         if self.wanted.new_name:
@@ -258,10 +260,6 @@ class Restore:
             request.update(rename_pattern="(.+)", rename_replacement=self.wanted.prefix + "$1")
         # An alias of both the copy and the original would find each document twice.
         return {**request, "include_aliases": "rename_pattern" not in request}
-
-    def has_tiers(self) -> bool:
-        nodes = self.service.get("/_nodes?filter_path=nodes.*.attributes.box_type").get("nodes", {})
-        return {"hot", "warm"} <= {node["attributes"]["box_type"] for node in nodes.values()}
 
     def restore(self) -> None:
         target = self.repository.path(self.snapshot["snapshot"], "_restore") + "?wait_for_completion=true"

@@ -50,7 +50,7 @@ roles {
 /// The usual times are minutes.
 const SOONER: &str = r#"interval "5s"
         alert "CertificateNotRenewed" for="0s"; alert "CertificateExpires" for="0s"; alert "JobFailed" for="10s"
-        alert "JobLate" for="0s"; alert "SourceQuiet" for="10s"; alert "FilesIncomplete" for="50s"
+        alert "JobLate" for="0s"; alert "SourceQuiet" for="10s"; alert "FilesIncomplete" for="2m"
         alert "HeartbeatsLate" for="30s"; alert "LagGrows" for="40s"; alert "LinesDoNotArrive" for="20s"
         alert "LinesNotWatched" for="20s"; alert "InstanceDown" for="20s"; alert "CollectorCannotSend" for="2m""#;
 

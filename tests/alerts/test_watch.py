@@ -135,6 +135,22 @@ class Watch(unittest.TestCase):
         self.after(MINUTE, heartbeat_age=None)
         self.assertEqual((meanwhile[0]["heartbeat_overdue_seconds"], meanwhile[0]["lines_matching"]), (25, 7))
 
+    def test_a_first_round_of_slow_searches_publishes_fresh_heartbeats_in_time(self):
+        self.declare([{**ERRORS, "name": f"Errors{number}"} for number in range(8)])
+        search, meanwhile = self.index.search, []
+
+        def slow(body):
+            if "track_total_hits" in body:
+                meanwhile.append(self.published() if (self.folder / "metrics.json").exists() else None)
+                self.index.now += 20_000
+            return search(body)
+
+        self.index.search = slow
+        self.index.heartbeats["app1"] = self.index.now, self.index.now
+        self.work.round()
+        overdue = [metrics and metrics["heartbeat_overdue_seconds"] for metrics in meanwhile]
+        self.assertEqual(overdue, [None, None, None, 25, 25, 25, 85, 85])
+
     def test_a_shipper_without_any_report_has_unknown_files(self):
         self.declare(is_audited=True)
         (self.folder / "ledger.json").write_text(json.dumps(asdict(Ledger(self.index.now))))

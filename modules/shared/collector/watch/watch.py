@@ -94,22 +94,25 @@ class Work:
         """Publishes after each search, so that slow ones do not outdate the results of the others."""
         with open(self.settings["watched"], encoding="utf-8") as file:
             watched = json.load(file)
-        searches = {FLOW: self.of_flow(watched["senders"], watched["late_after"])}
-        searches[FILES] = self.of_files([one["name"] for one in watched["senders"] if one["is_audited"]])
+        senders, late_after = watched["senders"], watched["late_after"]
+        searches = {FILES: self.of_files([one["name"] for one in senders if one["is_audited"]])}
         searches.update({f"the alert {alert['name']}": self.of_alert(alert) for alert in watched["alerts"]})
-        self.results = {what: result for what, result in self.results.items() if what in searches}
-        # The file of the last process has all results, and stands until this one has.
-        is_first = not self.results
+        self.results = {what: result for what, result in self.results.items() if what in (FLOW, *searches)}
+        # The file of the last process has all results. It stands until this one has, or until it would get too old.
+        publish_from = time.monotonic() + (0 if self.results else RESULT_STANDS)
+        self.attempt(FLOW, self.of_flow(senders, late_after))
         for what, search in searches.items():
-            if what == FLOW or FLOW not in self.failures:
+            if FLOW not in self.failures and not self.stands(FLOW):
+                # The searches so far were slow, and old heartbeats would be published as new.
+                self.attempt(FLOW, self.of_flow(senders, late_after))
+            if time.monotonic() >= publish_from:
+                self.publish_results()
+            if FLOW not in self.failures:
                 self.attempt(what, search)
             elif not self.stands(what):
                 # An index that does not answer is one cause, and is not asked further.
                 self.results.pop(what, None)
-            if not is_first:
-                self.publish_results()
-        if is_first:
-            self.publish_results()
+        self.publish_results()
 
     def attempt(self, what: str, search: Iterator[Metric]) -> None:
         labels = {"what": what, "of_host": self.settings["of_host"]}

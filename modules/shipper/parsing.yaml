@@ -5,6 +5,9 @@
 {#- The value of a field, or the time of the journal or of a container's runtime. #}
 {%- set time_text = 'log.attributes["time.text"]' %}
 {%- set time_or_line = 'Coalesce([' ~ time_text ~ ', log.body])' %}
+{#- In logfmt: a usual field that begins with a year, and a date, time and level before the first field. #}
+{%- set dated_field = '(?:^|\\s)(?:time(?:stamp)?|ts?)="?20\\d\\d\\D' %}
+{%- set dated_prefix = '^\\[?20\\d\\d[-/]\\d\\d[-/]\\d\\d[T ]\\d\\d:\\d\\d:\\d\\d[^={]*\\b(?:TRACE|DEBUG|INFO|WARN|ERROR|FATAL)' %}
 {%- if parsed_sources %}
 processors:
 {%- endif %}
@@ -63,14 +66,17 @@ processors:
 {%- endif %}
       {#- A time of day with something before it, or a number. #}
 {%- set like_time = layout_pattern(source.time_layout) if source.time_layout else '\\D\\d\\d?:\\d\\d:\\d\\d|^\\d{10}' %}
-{%- set doubts_numbers = source.format == 'logfmt' and not source.time_key and not source.time_layout %}
+{%- set is_logfmt_guessed = source.format == 'logfmt' and not source.time_key and not source.time_layout %}
 {%- for way in (ways_to(source.time_key) if source.time_key else usual_time_keys) | reverse %}
       {#- A number yields to a date. `time=` and `t=` are often durations, and also yield to a time without a year. #}
 {%- set year = '' if way in [['time'], ['t']] else '\\b20\\d\\d\\b[^={]*' %}
 {%- set has_better_time = matches(time_text, ':') ~ ' or ' ~ matches('log.body', '^[^={]*' ~ year ~ '\\d:\\d\\d:\\d\\d') %}
-{%- set yields = matches(field_at(way), '^\\d{10}') ~ ' and (' ~ has_better_time ~ ')' %}
+      {#- A logger writes its own time first, so a later date is part of the message. #}
+{%- set follows_field = matches(time_text, ':') ~ ' and ' ~ matches('log.body', dated_field ~ '.*\\s' ~ way[0] ~ '=') %}
+{%- set yields = '(' ~ matches(field_at(way), '^\\d{10}') ~ ' and (' ~ has_better_time ~ ')) or (' ~ follows_field ~ ') or '
+    ~ matches('log.body', dated_prefix) %}
       - {{ 'set(' ~ time_text ~ ', String(' ~ field_at(way) ~ ')) where ' ~ has_field(way) ~ ' and ' ~ matches(field_at(way), like_time)
-           ~ (' and not (' ~ yields ~ ')' if doubts_numbers else '') }}
+           ~ (' and not (' ~ yields ~ ')' if is_logfmt_guessed else '') }}
 {%- endfor %}
 {%- if source.format != 'access' or source.pattern %}
     # The field with the level.
@@ -110,6 +116,9 @@ processors:
 {%- for name, layout in date_layouts | items %}
       - {{ 'replace_pattern(' ~ cached(name) ~ ', "[-/.]", " ") where ' ~ cached(name) ~ ' > ""' }}
       - {{ 'set(log.cache["date"], FormatTime(Time(' ~ cached(name) ~ ', "' ~ layout ~ '", "UTC"), "%F")) where ' ~ cached(name) ~ ' > ""' }}
+{%- endfor %}
+{%- for name in ['offset', 'half'] %}
+      - {{ 'set(' ~ cached(name) ~ ', "") where log.cache["half"] > "" and ' ~ matches(time_or_line, host_like_half) }}
 {%- endfor %}
       - set(log.cache["year"], log.cache["last_year"]) where log.cache["weekday"] > "" and log.cache["year"] == ""
       - >-

@@ -19,7 +19,8 @@ fn pattern(text: &str) -> Regex {
 /// In `/cart OR /pay` the regular expression `/cart OR /` reaches from one path into the next.
 fn joins_paths(query: &str) -> bool {
     LITERAL.find_iter(query).any(|literal| {
-        let touches_word = query.get(literal.end()..).is_some_and(|rest| rest.starts_with(char::is_alphanumeric));
+        let continues_path = |next: char| !next.is_whitespace() && !"()^".contains(next);
+        let touches_word = query.get(literal.end()..).is_some_and(|rest| rest.starts_with(continues_path));
         literal.as_str().ends_with('/') && literal.as_str().contains(char::is_whitespace) && touches_word
     })
 }
@@ -221,10 +222,10 @@ mod tests {
 
     #[test]
     fn paths_are_not_taken_for_a_regular_expression() {
-        for query in ["/cart OR /pay", "x:/cart OR x:/pay", "GET /cart /pay"] {
+        for query in ["/cart OR /pay", "x:/cart OR x:/pay", "GET /cart /pay", "/cart OR /_health", "/a OR /.env"] {
             assert!(is_refused(query), "{query}");
         }
-        for query in [r#""/cart" OR "/pay""#, "GET /api/orders", "x:/a b/ c", "/a/ OR /b/"] {
+        for query in [r#""/cart" OR "/pay""#, "GET /api/orders", "x:/a b/ c", "/a/ OR /b/", "(x:/a b/)"] {
             assert!(!is_refused(query), "{query}");
         }
     }

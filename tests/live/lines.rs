@@ -114,6 +114,7 @@ fn queries_are_answered_or_explained(lab: &Lab) {
     says(lab, &["cart", "--until", "1h"], 0, "no line matches from");
     says(lab, &["--limit", "2"], 0, "the newest 2 of 5 lines");
     says(lab, &["(cart"], 1, "rejects the query");
+    says(lab, &["GET /api/cart HTTP/1.1"], 1, "rejects the query");
     says(lab, &["-host:node1"], 1, "write NOT");
     says(lab, &["cart OR pay source:web"], 1, "add brackets");
     says(lab, &["(cart OR pay) source:web"], 0, "3 lines since");

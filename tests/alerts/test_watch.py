@@ -2,6 +2,7 @@
 
 import json
 import logging
+import os
 import tempfile
 import unittest
 from dataclasses import asdict
@@ -11,7 +12,7 @@ from unittest import mock
 import programs  # noqa: F401
 from http_client import NoAnswer, Refused
 from ledger import Ledger, Report, ShipperLedger
-from watch import Work, command_for
+from watch import Work, command_for, published_results
 
 MINUTE, HOUR = 60_000, 3_600_000
 AUDIT = {"name": "audit", "quiet_after": 6 * HOUR, "in_words": "6h"}
@@ -135,21 +136,31 @@ class Watch(unittest.TestCase):
         self.after(MINUTE, heartbeat_age=None)
         self.assertEqual((meanwhile[0]["heartbeat_overdue_seconds"], meanwhile[0]["lines_matching"]), (25, 7))
 
-    def test_a_first_round_of_slow_searches_publishes_fresh_heartbeats_in_time(self):
+    def test_slow_searches_after_a_restart_end_no_alert_and_keep_heartbeats_fresh(self):
         self.declare([{**ERRORS, "name": f"Errors{number}"} for number in range(8)])
-        search, meanwhile = self.index.search, []
+        self.after(0)
+        self.restart()
+        search, overdue, counted = self.index.search, [], []
 
         def slow(body):
             if "track_total_hits" in body:
-                meanwhile.append(self.published() if (self.folder / "metrics.json").exists() else None)
+                overdue.append(self.published()["heartbeat_overdue_seconds"])
+                counted.append((self.folder / "metrics.json").read_text().count("lines_matching"))
                 self.index.now += 20_000
             return search(body)
 
         self.index.search = slow
-        self.index.heartbeats["app1"] = self.index.now, self.index.now
         self.work.round()
-        overdue = [metrics and metrics["heartbeat_overdue_seconds"] for metrics in meanwhile]
-        self.assertEqual(overdue, [None, None, None, 25, 25, 25, 85, 85])
+        self.assertEqual((overdue, counted), ([-35, -35, -35, 25, 25, 25, 85, 85], [8] * 8))
+
+    def test_outdated_or_damaged_metrics_are_not_published_again(self):
+        self.after(0)
+        path = self.folder / "metrics.json"
+        self.assertIn("heartbeats and sources", published_results(self.folder))
+        os.utime(path, (0, 0))
+        self.assertEqual(published_results(self.folder), {})
+        path.write_text("[1]")
+        self.assertEqual(published_results(self.folder), {})
 
     def test_a_shipper_without_any_report_has_unknown_files(self):
         self.declare(is_audited=True)

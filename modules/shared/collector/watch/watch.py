@@ -17,8 +17,10 @@ from line_index import FAILURES, GRACE, LineIndex, all_of, arrived_since
 from metrics_file import Metric, publish
 from sightings import Sender, Sightings
 
-# Seconds between two rounds, and for one request to one of three nodes. Published metrics count for two minutes.
+# Seconds between two rounds, and for one request to one of three nodes.
 EVERY, TIMEOUT = 10, 20
+# Seconds for which the exporter serves published metrics.
+SERVED_FOR = 120
 # Seconds for which the last result stands while rounds fail, so that one failure ends no alert.
 RESULT_STANDS = 60
 HOUR = 3_600_000
@@ -50,6 +52,24 @@ def command_for(alert: Dict[str, Any]) -> str:
     return " ".join(["esplan", "lines", *since, *end_of_options, shlex.quote(alert["lines"])])
 
 
+def published_results(run_folder: str) -> Dict[str, List[Metric]]:
+    """The results of the last process that the exporter still serves. Each ends with its `lines_watched`."""
+    path = os.path.join(run_folder, "metrics.json")
+    results: Dict[str, List[Metric]] = {}
+    result: List[Metric] = []
+    try:
+        if time.time() - os.path.getmtime(path) > SERVED_FOR:
+            return {}
+        with open(path, encoding="utf-8") as file:
+            for name, labels, value in json.load(file):
+                result.append((name, dict(labels), value))
+                if name == "lines_watched":
+                    results[labels["what"]], result = result, []
+    except FAILURES:
+        return {}
+    return results
+
+
 class Work:
     def __init__(self, settings: Dict[str, Any]) -> None:
         self.settings = settings
@@ -63,6 +83,8 @@ class Work:
         self.failures: Dict[str, str] = {}
 
     def prepare(self) -> None:
+        # Each stands until its first search, so that a restart ends no alert.
+        self.results = published_results(self.settings["run"])
         try:
             with open(self.path, encoding="utf-8") as file:
                 self.sightings = Sightings.of_saved(json.load(file))
@@ -98,15 +120,12 @@ class Work:
         searches = {FILES: self.of_files([one["name"] for one in senders if one["is_audited"]])}
         searches.update({f"the alert {alert['name']}": self.of_alert(alert) for alert in watched["alerts"]})
         self.results = {what: result for what, result in self.results.items() if what in (FLOW, *searches)}
-        # The file of the last process has all results. It stands until this one has, or until it would get too old.
-        publish_from = time.monotonic() + (0 if self.results else RESULT_STANDS)
         self.attempt(FLOW, self.of_flow(senders, late_after))
         for what, search in searches.items():
             if FLOW not in self.failures and not self.stands(FLOW):
                 # The searches so far were slow, and old heartbeats would be published as new.
                 self.attempt(FLOW, self.of_flow(senders, late_after))
-            if time.monotonic() >= publish_from:
-                self.publish_results()
+            self.publish_results()
             if FLOW not in self.failures:
                 self.attempt(what, search)
             elif not self.stands(what):

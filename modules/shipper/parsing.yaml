@@ -5,9 +5,6 @@
 {#- The value of a field, or the time of the journal or of a container's runtime. #}
 {%- set time_text = 'log.attributes["time.text"]' %}
 {%- set time_or_line = 'Coalesce([' ~ time_text ~ ', log.body])' %}
-{#- In logfmt: a usual field that begins with a year, and a date, time and level before the first field. #}
-{%- set dated_field = '(?:^|\\s)(?:time(?:stamp)?|ts?)="?20\\d\\d\\D' %}
-{%- set dated_prefix = '^\\[?20\\d\\d[-/]\\d\\d[-/]\\d\\d[T ]\\d\\d:\\d\\d:\\d\\d[^={]*\\b(?:TRACE|DEBUG|INFO|WARN|ERROR|FATAL)' %}
 {%- if parsed_sources %}
 processors:
 {%- endif %}
@@ -71,10 +68,10 @@ processors:
       {#- A number yields to a date. `time=` and `t=` are often durations, and also yield to a time without a year. #}
 {%- set year = '' if way in [['time'], ['t']] else '\\b20\\d\\d\\b[^={]*' %}
 {%- set has_better_time = matches(time_text, ':') ~ ' or ' ~ matches('log.body', '^[^={]*' ~ year ~ '\\d:\\d\\d:\\d\\d') %}
-      {#- A logger writes its own time first, so a later date is part of the message. #}
-{%- set follows_field = matches(time_text, ':') ~ ' and ' ~ matches('log.body', dated_field ~ '.*\\s' ~ way[0] ~ '=') %}
-{%- set yields = '(' ~ matches(field_at(way), '^\\d{10}') ~ ' and (' ~ has_better_time ~ ')) or (' ~ follows_field ~ ') or '
-    ~ matches('log.body', dated_prefix) %}
+{%- set yields = '(' ~ matches(field_at(way), '^\\d{10}') ~ ' and (' ~ has_better_time ~ '))' %}
+      {#- A logger writes its own time first, so a date further right is part of the message. #}
+{%- set follows_field = matches(time_text, ':') ~ ' and ' ~ matches('log.body', dated_field ~ '.*\\s' ~ way[0] ~ '="?[^="]*\\d:\\d\\d:\\d\\d') %}
+{%- set yields = yields if way == ['@timestamp'] else yields ~ ' or (' ~ follows_field ~ ') or ' ~ matches('log.body', dated_prefix) %}
       - {{ 'set(' ~ time_text ~ ', String(' ~ field_at(way) ~ ')) where ' ~ has_field(way) ~ ' and ' ~ matches(field_at(way), like_time)
            ~ (' and not (' ~ yields ~ ')' if is_logfmt_guessed else '') }}
 {%- endfor %}

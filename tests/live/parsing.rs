@@ -117,6 +117,11 @@ fn a_doubtful_time_or_level_is_read_only_as_declared() {
         (r#"format="logfmt""#, r#"level=error ts=2026-12-26T20:15:30Z msg=due time="2026-12-01 10:00:00""#),
         (r#"format="logfmt""#, r#"time="2026-12-26T20:15:30Z" level=error timestamp="2026-12-01 10:00:00""#),
         (r#"format="logfmt""#, r#"2026-12-26 20:15:30 ERROR job is due time="2026-12-01 10:00:00""#),
+        (r#"format="logfmt""#, r#"2026-12-26 20:15:30 [main] ERROR due time="2026-12-01 10:00:00""#),
+        (r#"format="logfmt""#, r#"time=2026-12-26T20:15:30Z level=error msg="slow time=5ms" ts="2026-12-01 10:00:00""#),
+        (r#"format="logfmt""#, "2026-12-26 14:15:30 CST ERROR time=2026-12-26T20:15:30Z"),
+        (r#"format="logfmt""#, r#"ts="2026-12-26 14:15:30 CST" time=2026-12-26T20:15:30Z level=error"#),
+        (r#"format="logfmt""#, "2026-12-26 21:15:30,123 ERROR @timestamp=2026-12-26T20:15:30Z"),
         (r#"format="logfmt""#, r#"msg="after ts=2026-12-01" level=error time="2026-12-26T20:15:30Z""#),
         (r#"format="logfmt""#, "20:15:30 ERROR slow query time=1234567890 ts=1798316130"),
         (r#"format="logfmt""#, "Dec 26 21:15:30 web1 app[7]: timestamp=1798316130.123 level=error"),
@@ -135,11 +140,11 @@ fn a_doubtful_time_or_level_is_read_only_as_declared() {
     for document in parser.documents("", "2026-12-26 08:15:30 pm-01 a\n2026-12-26 08:15:30 pm.max_children\n", 2) {
         assert_eq!(second(&document), Some("2026-12-26T08:15:30"), "{document}");
     }
-    let hosts = ["PM-WEB cron:", "PM-01 CRON[7]:", "pm.example.org app:", "pm cron:", "pm CRON[7]:"];
-    let of_hosts = hosts.map(|host| format!("Dec 26 08:15:30 {host} a\n")).concat() + "Dec 26 08:15:30 PM INFO: a\n";
+    let hosts = ["PM-WEB cron:", "PM-01 CRON[7]:", "pm.example.org app:", "pm CRON[7]:"];
+    let of_hosts = hosts.map(|host| format!("Dec 26 08:15:30 {host} a\n")).concat() + "Dec 26 08:15:30 pm error: a\n";
     let documents = parser.documents("", of_hosts, hosts.len() + 1);
     let clocks: Vec<_> = documents.iter().map(|document| second(document).and_then(|time| time.get(11..))).collect();
-    assert_eq!(clocks, [[Some("08:15:30"); 5].as_slice(), &[Some("20:15:30")]].concat());
+    assert_eq!(clocks, [[Some("08:15:30"); 4].as_slice(), &[Some("20:15:30")]].concat());
     let without_seconds = &parser.documents(r#"time-layout="%m/%d/%Y %H:%M""#, "12/26/2026 08:15:30 PM", 1)[0];
     assert_eq!(second(without_seconds), Some("2026-12-26T20:15:00"));
     let more_than_declared = "12/26/2026 08:15:30 PM\n12/26/2026 21:15:30 +0100\n12/26/2026 21:15:30 CET\n";

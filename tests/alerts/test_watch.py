@@ -140,18 +140,27 @@ class Watch(unittest.TestCase):
         self.declare([{**ERRORS, "name": f"Errors{number}"} for number in range(8)])
         self.after(0)
         self.restart()
-        search, overdue, counted = self.index.search, [], []
+        search, overdue, counted, watched = self.index.search, [], [], []
 
         def slow(body):
             if "track_total_hits" in body:
                 overdue.append(self.published()["heartbeat_overdue_seconds"])
                 counted.append((self.folder / "metrics.json").read_text().count("lines_matching"))
+                watched.append(self.published()["the alert Errors7"])
                 self.index.now += 20_000
             return search(body)
 
         self.index.search = slow
         self.work.round()
         self.assertEqual((overdue, counted), ([-35, -35, -35, 25, 25, 25, 85, 85], [8] * 8))
+        self.assertEqual((watched, self.published()["the alert Errors7"]), ([0] * 8, 1))
+
+    def test_an_alert_that_is_removed_is_not_published_after_a_restart(self):
+        self.declare([ERRORS])
+        self.after(0)
+        self.declare()
+        self.restart()
+        self.assertNotIn("lines_matching", self.after(0))
 
     def test_outdated_or_damaged_metrics_are_not_published_again(self):
         self.after(0)

@@ -53,7 +53,10 @@ def command_for(alert: Dict[str, Any]) -> str:
 
 
 def published_results(run_folder: str) -> Dict[str, List[Metric]]:
-    """The results of the last process that the exporter still serves. Each ends with its `lines_watched`."""
+    """The results of the last process that the exporter still serves. Each ends with its `lines_watched`.
+
+    That becomes 0, so that a process which always ends before a search raises an alert.
+    """
     path = os.path.join(run_folder, "metrics.json")
     results: Dict[str, List[Metric]] = {}
     result: List[Metric] = []
@@ -62,9 +65,10 @@ def published_results(run_folder: str) -> Dict[str, List[Metric]]:
             return {}
         with open(path, encoding="utf-8") as file:
             for name, labels, value in json.load(file):
-                result.append((name, dict(labels), value))
                 if name == "lines_watched":
-                    results[labels["what"]], result = result, []
+                    results[labels["what"]], result = [*result, (name, labels, 0)], []
+                else:
+                    result.append((name, dict(labels), value))
     except FAILURES:
         return {}
     return results
@@ -83,7 +87,7 @@ class Work:
         self.failures: Dict[str, str] = {}
 
     def prepare(self) -> None:
-        # Each stands until its first search, so that a restart ends no alert.
+        # Each stands until its first search, so that slow searches after a restart end no alert.
         self.results = published_results(self.settings["run"])
         try:
             with open(self.path, encoding="utf-8") as file:

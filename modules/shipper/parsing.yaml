@@ -70,7 +70,7 @@ processors:
 {%- set has_better_time = matches(time_text, ':') ~ ' or ' ~ matches('log.body', '^[^={]*' ~ year ~ '\\d:\\d\\d:\\d\\d') %}
 {%- set yields = '(' ~ matches(field_at(way), '^\\d{10}') ~ ' and (' ~ has_better_time ~ '))' %}
       {#- A logger writes its own time first, so a date further right is part of the message. #}
-{%- set follows_field = matches(time_text, ':') ~ ' and ' ~ matches('log.body', dated_field ~ '.*\\s' ~ way[0] ~ '="?[^="]*\\d:\\d\\d:\\d\\d') %}
+{%- set follows_field = matches(time_text, ':') ~ ' and ' ~ matches('log.body', dated_field ~ whole_fields ~ '\\s' ~ way[0] ~ '="?[^="]*\\d:\\d\\d:\\d\\d') %}
 {%- set yields = yields if way == ['@timestamp'] else yields ~ ' or (' ~ follows_field ~ ') or ' ~ matches('log.body', dated_prefix) %}
       - {{ 'set(' ~ time_text ~ ', String(' ~ field_at(way) ~ ')) where ' ~ has_field(way) ~ ' and ' ~ matches(field_at(way), like_time)
            ~ (' and not (' ~ yields ~ ')' if is_logfmt_guessed else '') }}

@@ -122,6 +122,11 @@ fn a_doubtful_time_or_level_is_read_only_as_declared() {
         (r#"format="logfmt""#, "2026-12-26 14:15:30 CST ERROR time=2026-12-26T20:15:30Z"),
         (r#"format="logfmt""#, r#"ts="2026-12-26 14:15:30 CST" time=2026-12-26T20:15:30Z level=error"#),
         (r#"format="logfmt""#, "2026-12-26 21:15:30,123 ERROR @timestamp=2026-12-26T20:15:30Z"),
+        (
+            r#"format="logfmt""#,
+            r#"ts=2026-12-26T20:15:30Z level=error a="b ts=2026-12-01T10:00:00Z" t=2026-11-01T10:00:00Z"#,
+        ),
+        (r#"format="logfmt""#, r#"ts=2026-12-26T20:15:30Z level=error a="\"b" time=2026-11-01T10:00:00Z"#),
         (r#"format="logfmt""#, r#"msg="after ts=2026-12-01" level=error time="2026-12-26T20:15:30Z""#),
         (r#"format="logfmt""#, "20:15:30 ERROR slow query time=1234567890 ts=1798316130"),
         (r#"format="logfmt""#, "Dec 26 21:15:30 web1 app[7]: timestamp=1798316130.123 level=error"),

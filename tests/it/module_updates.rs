@@ -11,9 +11,23 @@ use es_cluster::model::OnChange;
 use es_cluster::plan::{PlanInput, PlanOptions, plan};
 use std::collections::BTreeSet;
 
-/// The files that have been mended since the release in a way that needs a restart, with their modules.
-const RESTARTED_FOR: [&str; 4] =
-    ["alertmanager: launch", "alertmanager: start.sh", "kafka: launch", "zookeeper: launch"];
+/// The files that have been mended since the release in a way that needs a restart, with their modules. The launchers of all
+/// modules have changed, too: they rotate logs.
+const RESTARTED_FOR: [&str; 13] = [
+    "alertmanager: start.sh",
+    "elasticsearch: jvm.options",
+    "elasticsearch: log4j2.properties",
+    "instance-exporter: certificates.py",
+    "instance-exporter: exporter.py",
+    "instance-exporter: published.py",
+    "opensearch: jvm.options",
+    "opensearch: log4j2.properties",
+    "opensearch: opensearch.yml",
+    "scheduler: job_metrics.py",
+    "scheduler: metrics_file.py",
+    "scheduler: runner.py",
+    "scheduler: work.py",
+];
 /// Most files of these modules have changed since the release, and so have their commands.
 const REWRITTEN_MODULES: [&str; 2] = ["indexer", "shipper"];
 
@@ -98,5 +112,6 @@ fn an_update_restarts_only_the_services_whose_files_have_changed() {
         assert!(causes.contains(&format!("{module}: launch")), "{module}: {causes:?}");
         causes.retain(|cause| !cause.starts_with(&format!("{module}: ")));
     }
+    causes.retain(|cause| !cause.ends_with(": launch"));
     assert_eq!(causes.iter().collect::<Vec<_>>(), RESTARTED_FOR);
 }

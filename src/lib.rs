@@ -53,6 +53,8 @@ pub mod probe;
 pub mod progress;
 #[cfg(feature = "io")]
 pub mod remote;
+#[cfg(feature = "io")]
+pub mod sealed;
 #[cfg(feature = "sim")]
 pub mod sim;
 #[cfg(feature = "io")]

@@ -96,7 +96,7 @@ fn lock_of(case: &CaseDeclaration<'_>, module: &ModuleName, loaded: &Loaded) -> 
 
 /// Renders a declaration without the values of its secrets. Software that `known` does not have is made up.
 pub fn expand_alone(loaded: &Loaded, known: &Lock) -> (Option<Platform>, Diagnostics) {
-    let without_value = |name: &String| (name.clone(), Secret::sealed(Digest::of(name.as_bytes())));
+    let without_value = |name: &String| (name.clone(), Secret::unknown(Digest::of(name.as_bytes())));
     let secrets = loaded.cluster.secrets.keys().map(without_value).collect();
     let mut lock = made_up_lock(&loaded.cluster);
     lock.artifacts.extend(known.artifacts.clone());

@@ -10,7 +10,6 @@ use super::failed_change;
 use super::flags::{CommandFlags, Destroy, Rollback, Targets};
 use super::format::{PlainFormat, ReportFile};
 use super::last_switched;
-use super::load;
 use super::plan;
 use super::planning::{self, Demands, Planned};
 use super::run_view::{Replanning, RunView, confirm, exit_of, has_steps};
@@ -190,7 +189,7 @@ impl ApplyCommand {
         if !has_steps(&planned.plan).map_err(|error| error.with_better_help(way_out))? {
             return failed_change::error(&planned.report).map_or(Ok(None), Err);
         }
-        let signers = signers::of_plan(&planned.plan, &planned.platform, &load::beside(&args.common.file, "")).await?;
+        let signers = signers::of_plan(&planned.plan, &planned.platform, &args.common.file).await?;
         match self.request {
             Some(Request::Destroy { purge_data }) => {
                 destroy::confirm(&planned.plan.cluster, purge_data, self.confirmed_name.as_deref(), terminal)?;

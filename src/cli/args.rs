@@ -76,6 +76,8 @@ pub enum EsplanCommand {
     Recover(recover::RecoverFlags),
     /// List the modules with their origin and tested versions, or copy one to change it.
     Modules(modules::ModulesFlags),
+    /// List the secrets; seal them for the operators' keys, change a value, or add or remove an operator.
+    Secrets(super::secret_commands::SecretsFlags),
     /// Show the state of every instance and service.
     #[command(after_help = examples::STATUS)]
     Status {

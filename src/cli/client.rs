@@ -145,7 +145,8 @@ async fn client_certificate(
             help,
         )
     };
-    let key = secrets::key_of_authority(secret, ca.passphrase.as_ref(), &beside(&common.file, "")).await;
+    let stores = secrets::stores_of_authority(secret, ca.passphrase.as_ref(), &common.file)?;
+    let key = secrets::key_of_authority(secret, ca.passphrase.as_ref(), &stores).await;
     let key = key.map_err(|(why, _)| failed(why))?;
     let signed = SigningKey::new(&ca.text, &key)
         .and_then(|key| key.client_certificate(platform.cluster.as_str(), user, ca.lifetime, SystemTime::now()))

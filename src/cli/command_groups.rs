@@ -7,7 +7,7 @@ use std::fmt::Write as _;
 /// The commands of both programs under their headings.
 const GROUPS: &[(&str, &[&str])] = &[
     ("Start a platform", &["init", "adopt", "import", "recover"]),
-    ("Edit its files", &["validate", "fmt", "lock", "modules", "diff", "graph"]),
+    ("Edit its files", &["validate", "fmt", "lock", "modules", "secrets", "diff", "graph"]),
     ("See how it is", &["status", "logs", "gates", "jobs", "history", "observe"]),
     ("Work with log lines", &["lines", "try"]),
     ("Connect other systems", &["client", "metrics", "firewall"]),

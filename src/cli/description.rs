@@ -4,7 +4,7 @@
 use super::claim::{rfc3339, user_at_machine};
 use super::files::{DiskFiles, beside};
 use super::flags::CommonFlags;
-use super::{built_in, pinned_modules};
+use super::{built_in, pinned_modules, sealed_file};
 use crate::config::{self, Files};
 use crate::desired::{Description, DescriptionOrigin, Platform};
 use crate::host::Masker;
@@ -57,8 +57,10 @@ pub(crate) fn describe(common: &CommonFlags, platform: &Platform, read: ReadFile
     let folders = OperatorFolders::of(common, &read)?;
     let masker = Masker::of(&platform.secrets);
     let (mut files, mut left_out, mut meanings) = (BTreeMap::new(), Vec::new(), Vec::new());
+    // A short value can occur in its base64 by chance.
+    let sealed = plain(&sealed_file::path(&common.file));
     for (path, bytes) in read {
-        if masker.occurs_in(&String::from_utf8_lossy(&bytes)) {
+        if path != sealed && masker.occurs_in(&String::from_utf8_lossy(&bytes)) {
             left_out.push(folders.name(&path));
         } else {
             meanings.push((folders.place(&path), folders.meaning(&path, &bytes).to_string()));

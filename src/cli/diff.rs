@@ -82,7 +82,7 @@ pub(super) fn platform_from(
 
 /// What the files declare, with a placeholder for the value of each secret.
 pub(super) fn platform_without_secrets(loaded: &Loaded, lock: &Lock, sources: &Sources) -> Result<Platform, CliError> {
-    let secret = |name: &String| (name.clone(), Secret::sealed(Digest::of(name.as_bytes())));
+    let secret = |name: &String| (name.clone(), Secret::unknown(Digest::of(name.as_bytes())));
     let secrets = loaded.cluster.secrets.keys().map(secret).collect();
     let (platform, mistakes) = desired::expand(loaded, lock, Digest::of(b""), &secrets);
     platform.filter(|_| mistakes.is_empty()).ok_or_else(|| CliError::from_diagnostics(mistakes, sources))

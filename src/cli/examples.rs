@@ -288,7 +288,23 @@ Examples:
   esplan init --sandbox                write a platform of three hosts on this machine, and its lock
   esplan init --sandbox --with logs    write one that takes log lines from files to an index
   esplan init --secure --hosts node1,node2,node3 --with MODULE,MODULE
-                                       write one for hosts over SSH, with these services, TLS and logins";
+                                       write one for hosts over SSH, with these services, TLS and logins
+  esplan init --secure --seal-for ~/.ssh/id_ed25519.pub --hosts node1,node2,node3
+                                       the same, with secrets that git and the hosts can carry";
+
+pub(super) const SECRETS: &str = "\
+Sealed secrets are in cluster.secrets, encrypted for the public keys of the operators. Every command opens that file with
+your key in ~/.ssh, or with the one that ES_CLUSTER_KEY_FILE names. No host is contacted.
+
+Examples:
+  esplan secrets                       list the secrets and the operators
+  esplan secrets seal --for ~/.ssh/id_ed25519.pub
+                                       seal all secrets that come from files
+  esplan secrets add-operator bob.pub  let this key open them, too
+  esplan secrets remove-operator bob   seal them without this operator, and list those to replace
+  esplan secrets set SECRET --random   replace a password
+  esplan secrets show SECRET           print a value
+  esplan manual secrets                how a team shares secrets";
 
 pub(super) const FIREWALL: &str = "\
 Examples:

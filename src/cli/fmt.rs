@@ -197,7 +197,7 @@ fn shown(path: &Path) -> String {
 }
 
 /// Writes a new file with the same permissions beside the old one, then renames it into place.
-fn replace(path: &Path, text: &str) -> std::io::Result<()> {
+pub(super) fn replace(path: &Path, text: &str) -> std::io::Result<()> {
     let mode = fs::metadata(path)?.permissions();
     let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
     let mut new_file = tempfile::NamedTempFile::new_in(folder)?;

@@ -6,6 +6,7 @@ use super::error::CliError;
 use super::files::DiskFiles;
 pub(crate) use super::files::beside;
 use super::flags::CommonFlags;
+use super::sealed_file::StoredSecrets;
 use super::{built_in, module_updates, pinned_modules, secrets};
 use crate::certificates::OpenedFiles;
 use crate::config::{self, Loaded, ModuleFolder, ModuleOrigin, ModuleSearchPath, Reach};
@@ -152,7 +153,10 @@ pub(crate) async fn declared_with_facts(
     let LoadedFiles { mut loaded, mut sources, mut files } = read(common)?;
     refuse_unlocked(common, &loaded)?;
     let (lock, digest) = read_lock(common, &mut sources)?;
-    let mut secrets = secrets::read(&loaded, &beside(&common.file, ""), snapshot).await?;
+    let sealed = StoredSecrets::of_cluster(&common.file, &loaded.cluster)?;
+    let mut secrets = secrets::read(&loaded, &common.file, sealed.as_ref(), snapshot).await?;
+    // As es_cluster writes it, so that the line ends of a checkout are no change.
+    files.extend(sealed.map(|sealed| (sealed.path.to_string_lossy().into_owned(), sealed.file.to_text().into_bytes())));
     let own = OwnCertificates::open(&mut loaded, &mut secrets.values, &mut files, secrets.recorded.unwrap_or_default())
         .map_err(|mistakes| CliError::from_diagnostics(mistakes, &sources))?;
     let (platform, mistakes): (Option<Platform>, Diagnostics) =

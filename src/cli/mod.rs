@@ -61,6 +61,9 @@ mod recover;
 mod restore;
 mod run_view;
 mod saved;
+mod sealed_file;
+mod secret_commands;
+mod secret_stores;
 mod secrets;
 mod selection;
 mod shell;
@@ -103,6 +106,7 @@ pub fn esplan(modules: &'static Dir<'static>, docs: &Dir<'static>) -> Exit {
             Some(EsplanCommand::Firewall(flags)) => firewall::firewall(&args.common, flags, &terminal).await,
             Some(EsplanCommand::Lock(flags)) => lock::lock(&args.common, flags, &terminal).await,
             Some(EsplanCommand::Recover(flags)) => recover::recover(&args.common, flags, &terminal).await,
+            Some(EsplanCommand::Secrets(flags)) => secret_commands::secrets(&args.common, flags, &terminal).await,
             Some(EsplanCommand::Modules(flags)) => modules::modules(&args.common, flags, &terminal),
             Some(EsplanCommand::Gates { format, selection, without, waive }) => {
                 gates::gates(&args.common, selection, without, waive, *format, &terminal).await

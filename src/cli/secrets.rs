@@ -1,22 +1,17 @@
 //! Reads the values of the declared secrets.
 
 use super::error::CliError;
-use super::files::DiskFiles;
 use super::observe;
-use crate::certificates::Container;
-use crate::config::{Files as _, Loaded};
+use super::sealed_file::{self, StoredSecrets};
+use super::secret_stores::{SecretDecoding, SecretStores, SecretValue};
+use crate::config::Loaded;
 use crate::desired::Platform;
-use crate::model::{Cluster, Digest, FileFormat, Hidden, Role, Secret, SecretSource, SecretSpec};
+use crate::model::{Cluster, Digest, Hidden, Role, Secret, SecretSource, SecretSpec};
 use crate::pki::{self, OwnKey, RecordedSecrets};
-use crate::settings;
-use data_encoding::BASE64;
 use indexmap::IndexMap;
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::path::Path;
-
-/// Largest secret, in bytes.
-const SECRET_LIMIT: u64 = 64 << 10;
 
 /// Most secrets without a value whose reason is shown.
 const LISTED: usize = 8;
@@ -31,38 +26,37 @@ pub(super) struct DeclaredSecrets {
     pub(super) recorded: Option<RecordedSecrets>,
 }
 
-/// How the bytes of a secret become its value.
-#[derive(Clone, Copy)]
-struct SecretDecoding {
-    /// A byte-order mark and carriage returns are a part of the value.
-    verbatim: bool,
-    /// It is a private key. If that is binary, the value is its base64.
-    is_key: bool,
-}
-
-/// Reads the secrets. One without a value is taken from the snapshot, which has its mark. With a snapshot no command runs,
-/// because the file may be that of a merge request.
-pub(super) async fn read(loaded: &Loaded, base: &Path, snapshot: Option<&Path>) -> Result<DeclaredSecrets, CliError> {
+/// Reads the secrets. One without a value is taken from the snapshot, which has its mark. With a snapshot no command runs
+/// and the sealed file stays closed, because the files may be those of a merge request.
+pub(super) async fn read(
+    loaded: &Loaded,
+    cluster_file: &Path,
+    sealed: Option<&StoredSecrets>,
+    snapshot: Option<&Path>,
+) -> Result<DeclaredSecrets, CliError> {
     let cluster = &loaded.cluster;
-    let supervisor = loaded.modules.values().find(|module| module.name.as_str() == cluster.supervisor.as_str());
-    let verbatim_by_default = !supervisor.is_some_and(|module| module.decodes_secrets);
+    let stores = SecretStores::open(cluster_file, sealed.filter(|_| snapshot.is_none()))?;
     let mut secrets = DeclaredSecrets::default();
     let mut missing = Vec::new();
     let (keys, used) = (pki::key_secrets(loaded), used_secrets(cluster));
     for (name, spec) in cluster.secrets.iter().filter(|(name, _)| !is_only_for_signing(cluster, name)) {
-        let verbatim = spec.verbatim.unwrap_or(verbatim_by_default);
-        let decoding = SecretDecoding { verbatim, is_key: keys.contains(name) };
+        let decoding = decoding_of(spec, loaded, &keys);
         let is_used = used.contains(name);
-        let may_read =
-            |source: &SecretSource| !matches!(source, SecretSource::Command(_)) || (is_used && snapshot.is_none());
-        let value = if may_read(&spec.source) { Some(value_of(&spec.source, base, decoding).await) } else { None };
+        let may_read = |source: &SecretSource| match source {
+            SecretSource::Env(_) | SecretSource::File(_) => true,
+            SecretSource::Command(_) => is_used && snapshot.is_none(),
+            SecretSource::Sealed => snapshot.is_none(),
+        };
+        let value = if may_read(&spec.source) { Some(stores.current(spec, decoding).await) } else { None };
         let secret = match (value, snapshot) {
             (Some(Ok(value)), _) => {
-                secrets.warnings.extend(two_readings(spec, &value, verbatim));
+                secrets.warnings.extend(two_readings(spec, &value, decoding.verbatim));
                 secrets.warnings.extend(unseen_blanks(spec, &value));
                 let secret = Secret::new(cluster.name.value.as_str(), name, &value.text);
-                let source = spec.previous.as_ref().filter(|source| may_read(source));
-                match previous_value(name, source, base, decoding).await?.or(value.other_reading) {
+                let has_previous = spec.previous.as_ref().is_some_and(may_read);
+                let previous = if has_previous { stores.previous(spec, decoding).await } else { Ok(None) };
+                let previous = previous.map_err(|why| without_values(&[(name, format!("`previous`: {why}"))]))?;
+                match previous.or(value.other_reading) {
                     Some(previous) => secret.with_previous(&previous),
                     None => secret,
                 }
@@ -71,7 +65,7 @@ pub(super) async fn read(loaded: &Loaded, base: &Path, snapshot: Option<&Path>) 
                 missing.push((name.as_str(), why));
                 continue;
             }
-            (_, Some(path)) if is_used => Secret::sealed(secrets.mark_in_snapshot(name, path)?),
+            (_, Some(path)) if is_used => Secret::unknown(secrets.mark_in_snapshot(name, path)?),
             _ => continue,
         };
         secrets.values.insert(name.clone(), secret);
@@ -79,17 +73,63 @@ pub(super) async fn read(loaded: &Loaded, base: &Path, snapshot: Option<&Path>) 
     if !missing.is_empty() {
         return Err(without_values(&missing));
     }
-    let is_recorded = |name: &str| secrets.recorded.as_ref().is_some_and(|recorded| recorded.marks.contains_key(name));
-    let of_commands = cluster.secrets.iter().filter(|(_, spec)| matches!(spec.source, SecretSource::Command(_)));
-    let assumed: Vec<&str> = of_commands.map(|(name, _)| name.as_str()).filter(|name| is_recorded(name)).collect();
-    if !assumed.is_empty() {
-        let names = assumed.join(", ");
-        secrets.warnings.push(format!("with --observed no command runs, so these secrets count as unchanged: {names}"));
-    }
+    secrets.warn_of_assumed(cluster, "no command runs", |source| matches!(source, SecretSource::Command(_)));
+    secrets.warn_of_assumed(cluster, "the sealed file is not opened", |source| *source == SecretSource::Sealed);
     Ok(secrets)
 }
 
+/// `keys` are the secrets that are private keys of services.
+fn decoding_of(spec: &SecretSpec, loaded: &Loaded, keys: &BTreeSet<String>) -> SecretDecoding {
+    let (cluster, name) = (&loaded.cluster, spec.name.as_str());
+    if is_only_for_signing(cluster, name) {
+        return decoding_for_signing(spec, cluster.authority_with_key(name).is_some());
+    }
+    let supervisor = loaded.modules.values().find(|module| module.name.as_str() == cluster.supervisor.as_str());
+    let verbatim_by_default = !supervisor.is_some_and(|module| module.decodes_secrets);
+    SecretDecoding { verbatim: spec.verbatim.unwrap_or(verbatim_by_default), is_key: keys.contains(name) }
+}
+
+/// No service gets these values, so the modules have no say.
+fn decoding_for_signing(spec: &SecretSpec, is_key: bool) -> SecretDecoding {
+    SecretDecoding { verbatim: spec.verbatim == Some(true), is_key }
+}
+
+/// The values of secrets that are not sealed yet, exactly as a plan would read them.
+pub(super) async fn values_to_seal(
+    loaded: &Loaded,
+    specs: &[&SecretSpec],
+    cluster_file: &Path,
+) -> Result<Vec<Hidden>, CliError> {
+    let (stores, keys) = (SecretStores::open(cluster_file, None)?, pki::key_secrets(loaded));
+    let (mut values, mut missing) = (Vec::new(), Vec::new());
+    for spec in specs {
+        let (name, decoding) = (spec.name.as_str(), decoding_of(spec, loaded, &keys));
+        match stores.current(spec, decoding).await {
+            Ok(value) => {
+                // Once it is sealed, no plan can warn of the file.
+                let doubt = two_readings(spec, &value, decoding.verbatim).or_else(|| unseen_blanks(spec, &value));
+                if let Some(doubt) = doubt.filter(|_| !is_only_for_signing(&loaded.cluster, name)) {
+                    return Err(CliError::new(format!("{doubt}\nnothing was written")));
+                }
+                values.push(Hidden::new(&value.text));
+            }
+            Err(why) => missing.push((name, why)),
+        }
+    }
+    if missing.is_empty() { Ok(values) } else { Err(without_values(&missing)) }
+}
+
 impl DeclaredSecrets {
+    /// Warns of the secrets whose marks are those of the snapshot, because their kind of source is not read.
+    fn warn_of_assumed(&mut self, cluster: &Cluster, reason: &str, is_unread: fn(&SecretSource) -> bool) {
+        let Some(recorded) = &self.recorded else { return };
+        let unread = cluster.secrets.values().filter(|spec| is_unread(&spec.source)).map(|spec| spec.name.as_str());
+        let names = unread.filter(|name| recorded.marks.contains_key(*name)).collect::<Vec<_>>().join(", ");
+        if !names.is_empty() {
+            self.warnings.push(format!("with --observed {reason}, so these secrets count as unchanged: {names}"));
+        }
+    }
+
     /// The mark of a secret. One that was declared after the snapshot gets a mark that no value has.
     fn mark_in_snapshot(&mut self, name: &str, path: &Path) -> Result<Digest, CliError> {
         let recorded = match &mut self.recorded {
@@ -129,15 +169,25 @@ fn is_only_for_signing(cluster: &Cluster, name: &str) -> bool {
         || opens_only_cas && !cluster.roles.iter().any(|role| role.secrets().iter().any(|(used, _)| used.0 == name))
 }
 
+/// The stores that have the key of a CA and its passphrase.
+pub(super) fn stores_of_authority(
+    key: &SecretSpec,
+    passphrase: Option<&SecretSpec>,
+    cluster_file: &Path,
+) -> Result<SecretStores, CliError> {
+    let is_sealed = passphrase.into_iter().chain([key]).any(sealed_file::is_needed_by);
+    let sealed = is_sealed.then(|| StoredSecrets::read_existing(cluster_file)).transpose()?;
+    SecretStores::open(cluster_file, sealed.as_ref())
+}
+
 /// Reads the key of a CA in any form. The error has the cause and the help.
 pub(super) async fn key_of_authority(
     spec: &SecretSpec,
     passphrase: Option<&SecretSpec>,
-    base: &Path,
+    stores: &SecretStores,
 ) -> Result<Hidden, (String, &'static str)> {
     let read = async |spec: &SecretSpec, is_key| {
-        let value =
-            value_of(&spec.source, base, SecretDecoding { verbatim: spec.verbatim == Some(true), is_key }).await;
+        let value = stores.current(spec, decoding_for_signing(spec, is_key)).await;
         let help = "run it where the key is, or leave out the instances that need a certificate: --only TARGET";
         value.map(|value| value.text).map_err(|why| (format!("secret \"{}\" has no value: {why}", spec.name), help))
     };
@@ -148,19 +198,6 @@ pub(super) async fn key_of_authority(
     };
     let key = OwnKey::read(text.as_bytes(), passphrase.as_deref());
     key.map(|key| key.pem()).map_err(|why| (format!("secret \"{}\" {why}", spec.name), why.help()))
-}
-
-async fn previous_value(
-    name: &str,
-    source: Option<&SecretSource>,
-    base: &Path,
-    decoding: SecretDecoding,
-) -> Result<Option<String>, CliError> {
-    let Some(source) = source else { return Ok(None) };
-    match value_of(source, base, decoding).await {
-        Ok(previous) => Ok(Some(previous.text)),
-        Err(why) => Err(without_values(&[(name, format!("`previous`: {why}"))])),
-    }
 }
 
 /// One error for all secrets without a value, each with its reason.
@@ -224,70 +261,4 @@ pub(super) fn guessable_sources(platform: &Platform) -> impl Iterator<Item = Str
             Secret::SHORTEST_SOURCE
         )
     })
-}
-
-/// The value of a secret, without line ends after it.
-struct SecretValue {
-    text: String,
-    /// What its file gives with the other value of `verbatim`, if that differs. A service may still run with it.
-    other_reading: Option<String>,
-}
-
-async fn value_of(source: &SecretSource, base: &Path, decoding: SecretDecoding) -> Result<SecretValue, String> {
-    let only = |text: String| SecretValue { text: without_last_line_ends(&text), other_reading: None };
-    let binary_key = |bytes: &[u8]| {
-        (decoding.is_key && !matches!(Container::of(bytes), Container::Unknown)).then(|| only(BASE64.encode(bytes)))
-    };
-    let value = match source {
-        SecretSource::Env(variable) => {
-            only(std::env::var(variable).map_err(|_| format!("the environment variable {variable} is not set"))?)
-        }
-        SecretSource::File(path) => {
-            let bytes = DiskFiles.read(&base.join(path).to_string_lossy(), SECRET_LIMIT);
-            let bytes = bytes.map_err(|why| format!("{path}: {why}"))?;
-            of_file(&bytes, decoding.verbatim).or_else(|why| binary_key(&bytes).ok_or(format!("{path}: {why}")))?
-        }
-        SecretSource::Command(words) => match String::from_utf8(command_output(words).await?) {
-            Ok(text) => only(text),
-            Err(other) => binary_key(other.as_bytes()).ok_or_else(|| {
-                format!("{} printed output that is not text", words.first().map_or("", String::as_str))
-            })?,
-        },
-    };
-    if value.text.is_empty() { Err("it is empty".to_owned()) } else { Ok(value) }
-}
-
-/// Reads a file as an editor shows it, or with `verbatim` as its bytes are, if they are UTF-8.
-fn of_file(bytes: &[u8], verbatim: bool) -> Result<SecretValue, String> {
-    // Of all formats YAML is decoded most strictly: no line of it may have another encoding.
-    let decoded = settings::decode(FileFormat::Yaml, bytes).map(|text| without_last_line_ends(&text));
-    let as_it_is = std::str::from_utf8(bytes).ok().map(without_last_line_ends);
-    let (text, other_reading) = match as_it_is {
-        Some(as_it_is) if verbatim => (as_it_is, decoded.ok()),
-        as_it_is => (decoded?, as_it_is),
-    };
-    Ok(SecretValue { other_reading: other_reading.filter(|other| *other != text), text })
-}
-
-fn without_last_line_ends(text: &str) -> String {
-    text.trim_end_matches(['\n', '\r']).to_owned()
-}
-
-/// The output of a command, which may take 30 seconds.
-async fn command_output(words: &[String]) -> Result<Vec<u8>, String> {
-    let (program, rest) = words.split_first().ok_or("the command is empty")?;
-    let run =
-        tokio::process::Command::new(program).args(rest).stdin(std::process::Stdio::null()).kill_on_drop(true).output();
-    let limit = std::time::Duration::from_secs(30);
-    let output = tokio::time::timeout(limit, run)
-        .await
-        .map_err(|_| format!("{program} did not end within 30 s"))?
-        .map_err(|cause| format!("{program}: {cause}"))?;
-    if !output.status.success() {
-        return Err(format!("{program} ended with {}", output.status));
-    }
-    if output.stdout.len() as u64 > SECRET_LIMIT {
-        return Err(format!("{program} printed more than {SECRET_LIMIT} bytes"));
-    }
-    Ok(output.stdout)
 }

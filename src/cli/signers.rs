@@ -1,6 +1,7 @@
 //! Reads the keys of the CAs that a plan signs with. No other command needs them.
 
 use super::error::CliError;
+use super::files::beside;
 use super::secrets;
 use crate::desired::{DeclaredCa, Platform};
 use crate::model::Name;
@@ -10,8 +11,8 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::SystemTime;
 
-/// What signs the certificates of a plan. `folder` is that of `cluster.kdl`.
-pub(super) async fn of_plan(plan: &Plan, platform: &Platform, folder: &Path) -> Result<Signers, CliError> {
+/// What signs the certificates of a plan. `file` is the cluster's file.
+pub(super) async fn of_plan(plan: &Plan, platform: &Platform, file: &Path) -> Result<Signers, CliError> {
     let signed = plan.steps.iter().filter_map(|step| match &step.kind {
         StepKind::Certify { instance, source: Some(CertificateSource::Signed), .. } => {
             platform.declared.get(instance)?.tls.as_ref()
@@ -19,7 +20,7 @@ pub(super) async fn of_plan(plan: &Plan, platform: &Platform, folder: &Path) -> 
         _ => None,
     });
     let cas: BTreeMap<&Name, &DeclaredCa> = signed.map(|tls| (&tls.ca.name, &*tls.ca)).collect();
-    let mut signers = Signers::new(folder.to_owned(), SystemTime::now());
+    let mut signers = Signers::new(beside(file, ""), SystemTime::now());
     for (ca, secret) in cas.values().filter_map(|ca| Some((ca, ca.key.as_ref()?))) {
         let failed = |why: String, help: &str| {
             CliError::with_help(
@@ -27,7 +28,8 @@ pub(super) async fn of_plan(plan: &Plan, platform: &Platform, folder: &Path) -> 
                 help,
             )
         };
-        let key = secrets::key_of_authority(secret, ca.passphrase.as_ref(), folder).await;
+        let stores = secrets::stores_of_authority(secret, ca.passphrase.as_ref(), file)?;
+        let key = secrets::key_of_authority(secret, ca.passphrase.as_ref(), &stores).await;
         let key = key.map_err(|(why, help)| failed(why, help))?;
         let help = format!("check the secret \"{}\" and the file of the CA", secret.name);
         signers.add_key(ca, &key).map_err(|error| failed(error.to_string(), &help))?;

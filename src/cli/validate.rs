@@ -5,6 +5,7 @@ use super::exit::Exit;
 use super::flags::CommonFlags;
 use super::format::Findings;
 use super::load::{self, LoadedFiles};
+use super::sealed_file::StoredSecrets;
 use super::selection;
 use super::terminal::Terminal;
 use crate::config::{Loaded, Reach};
@@ -23,6 +24,7 @@ pub(crate) fn validate(
     let waivers = selection::waivers(waive)?;
     let checked = load::read_reach(common, Reach::All).and_then(|LoadedFiles { loaded, mut sources, .. }| {
         let (lock, _) = load::read_lock(common, &mut sources)?;
+        StoredSecrets::of_cluster(&common.file, &loaded.cluster)?;
         let (platform, mistakes) = cases::expand_alone(&loaded, &lock);
         let Some(platform) = platform else {
             return Err(CliError::Diagnostics([loaded.declared.diags(), mistakes.into_reports(&sources)].concat()));

@@ -95,8 +95,8 @@ fn with_help(message: &str, help: Option<&str>) -> String {
 }
 
 fn without_values(loaded: &Loaded) -> IndexMap<String, Secret> {
-    let sealed = |name: &String| (name.clone(), Secret::sealed(Digest::of(name.as_bytes())));
-    loaded.cluster.secrets.keys().map(sealed).collect()
+    let unknown = |name: &String| (name.clone(), Secret::unknown(Digest::of(name.as_bytes())));
+    loaded.cluster.secrets.keys().map(unknown).collect()
 }
 
 /// The validator's files, with the text at its path.

@@ -51,7 +51,7 @@ impl Secret {
     }
 
     /// A secret with an unknown value.
-    pub const fn sealed(mark: Digest) -> Self {
+    pub const fn unknown(mark: Digest) -> Self {
         Self { value: None, previous: None, mark, is_source: false }
     }
 
@@ -133,7 +133,7 @@ mod tests {
     fn a_mark_gives_the_derived_mark_and_no_value() {
         let source = Secret::new("logs", "broker", "hunter2");
         let derived = source.derived("shipper");
-        assert_eq!(Secret::sealed(source.mark()).derived("shipper"), Secret::sealed(derived.mark()));
+        assert_eq!(Secret::unknown(source.mark()).derived("shipper"), Secret::unknown(derived.mark()));
         let guessed = Secret { mark: source.mark(), ..Secret::new("logs", "broker", "a guess") };
         assert_ne!(guessed.derived("shipper").value(), derived.value());
     }

@@ -97,7 +97,7 @@ fn secret_in(value: &Spanned<Value>) -> Option<Spanned<String>> {
 }
 
 /// A passphrase is needed, and its secret has no value here.
-struct SealedPassphrase;
+struct UnknownPassphrase;
 
 struct Opener<'a> {
     cluster: &'a str,
@@ -268,7 +268,7 @@ impl Opener<'_> {
     /// Takes a key that can't be opened here from the snapshot.
     fn seal(&mut self, name: &str, span: Span) {
         match self.marks.get(name) {
-            Some(mark) => _ = self.secrets.insert(name.to_owned(), Secret::sealed(*mark)),
+            Some(mark) => _ = self.secrets.insert(name.to_owned(), Secret::unknown(*mark)),
             None => self.report_not_recorded(format!("secret \"{name}\""), span),
         }
     }
@@ -314,8 +314,8 @@ impl Opener<'_> {
         Some(self.specs.get(key)?.passphrase.as_ref()?.value.clone())
     }
 
-    fn value_of(&self, passphrase: Option<&str>) -> Result<Option<Hidden>, SealedPassphrase> {
-        let value = |name: &str| self.declared.get(name).and_then(Secret::value).cloned().ok_or(SealedPassphrase);
+    fn value_of(&self, passphrase: Option<&str>) -> Result<Option<Hidden>, UnknownPassphrase> {
+        let value = |name: &str| self.declared.get(name).and_then(Secret::value).cloned().ok_or(UnknownPassphrase);
         passphrase.map(value).transpose()
     }
 

@@ -42,7 +42,7 @@ pub use description::{NoDescription, find_prefix, read_description};
 pub use local::Local;
 pub use machine::RemoteHost;
 pub use rate::Rate;
-pub use ssh::{Passed, RECOVERED_KEYS, SettingsError, Ssh, SshHosts};
+pub use ssh::{NoPassphrase, Passed, RECOVERED_KEYS, SettingsError, Ssh, SshHosts, ask_passphrase};
 pub use transport::{
     ByteSource, Endpoint, FileUpload, Output, STDERR_LIMIT, Script, ScriptLimits, Session, Stream, Transport,
     TransportError,

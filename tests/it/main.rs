@@ -106,6 +106,7 @@ mod scale;
 mod scenarios;
 mod scheduler;
 mod schemas;
+mod sealed_secrets;
 mod search_clients;
 mod secret_files;
 mod secure_init;

@@ -1,10 +1,10 @@
 //! Plans and snapshots in files, with both programs as a user types them. The sandbox hosts were never prepared, so nothing
 //! can start: these tests look at what is refused, and at what stays the same.
 
-use assert_cmd::Command;
 use es_cluster::plan::{Plan, Provenance};
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::process::{Command, Output};
 use tempfile::TempDir;
 
 /// The name of the current generation on node2.
@@ -29,6 +29,20 @@ pub(crate) struct Did {
     pub(crate) code: i32,
     pub(crate) stdout: String,
     pub(crate) stderr: String,
+}
+
+impl Did {
+    /// Runs a program to its end.
+    pub(crate) fn of(command: &mut Command) -> Self {
+        command.output().expect("it runs").into()
+    }
+}
+
+impl From<Output> for Did {
+    fn from(output: Output) -> Self {
+        let text = |bytes: Vec<u8>| String::from_utf8_lossy(&bytes).into_owned();
+        Self { code: output.status.code().unwrap_or(-1), stdout: text(output.stdout), stderr: text(output.stderr) }
+    }
 }
 
 impl Sandbox {
@@ -64,7 +78,7 @@ impl Sandbox {
     pub(crate) fn with_a_secret() -> Self {
         let sandbox = Self::new();
         let modules = Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/bad/_base/modules");
-        let copied = std::process::Command::new("cp").arg("-r").arg(modules).arg(sandbox.path("modules")).status();
+        let copied = Command::new("cp").arg("-r").arg(modules).arg(sandbox.path("modules")).status();
         assert!(copied.expect("cp").success());
         sandbox.edit(
             "modules/queue.kdl",
@@ -101,6 +115,10 @@ impl Sandbox {
     }
 
     pub(crate) fn run(&self, program: &str, args: &[&str]) -> Did {
+        Did::of(&mut self.command(program, args))
+    }
+
+    pub(crate) fn command(&self, program: &str, args: &[&str]) -> Command {
         let path = match program {
             "esplan" => env!("CARGO_BIN_EXE_esplan"),
             _ => env!("CARGO_BIN_EXE_esapply"),
@@ -108,18 +126,16 @@ impl Sandbox {
         let own = self.path("modules");
         let base = Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/bad/_base/modules");
         let modules = if own.exists() { own } else { base };
-        let output = Command::new(path)
+        let mut command = Command::new(path);
+        command
             .args(args)
             .args(["--modules", &modules.display().to_string()])
             .current_dir(self.folder.path())
             .env_clear()
             .env("PATH", std::env::var_os("PATH").unwrap_or_default())
             .env("HOME", self.folder.path())
-            .env("USER", "ops")
-            .output()
-            .expect("it runs");
-        let text = |bytes: Vec<u8>| String::from_utf8_lossy(&bytes).into_owned();
-        Did { code: output.status.code().unwrap_or(-1), stdout: text(output.stdout), stderr: text(output.stderr) }
+            .env("USER", "ops");
+        command
     }
 
     /// Every path below the hosts' prefixes, with its size.

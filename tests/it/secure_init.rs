@@ -137,6 +137,34 @@ fn a_secured_platform_and_its_clients_keep_their_secrets_from_git_and_other_user
 }
 
 #[test]
+fn sealed_secrets_are_in_no_file_in_clear_and_still_sign() {
+    let place = Workplace::new();
+    place.download("kafka_2.13-4.4.0.tgz", "kafka_2.13-4.4.0");
+    fs::create_dir(place.0.path().join(".ssh")).expect("a folder");
+    for (key, name) in [(".ssh/id_ed25519", "ann"), (".ssh/bob", "bob")] {
+        place.output_of("ssh-keygen", &["-q", "-t", "ed25519", "-N", "", "-C", name, "-f", key]);
+    }
+    fs::remove_file(place.0.path().join(".ssh/bob")).expect("his private key");
+    let init = ["init", "--secure", "--hosts", "192.0.2.1", "--with", "kafka", "--seal-for", ".ssh/bob.pub"];
+    place.refuses(&init, &["you could not open secrets for bob"]);
+    let printed = place.succeeds(&[&init[..], &["--seal-for", ".ssh/id_ed25519.pub"]].concat());
+    assert!(printed.contains("cluster.secrets: the key of the CA and 2 passwords, sealed for ann, bob"), "{printed}");
+    assert!(!place.names(".").contains("secrets"));
+    place.succeeds(&["fmt", "--check"]);
+
+    place.refuses(&["secrets", "set", "ca-key", "--random"], &["is a private key"]);
+    place.succeeds(&["secrets", "set", "kafka-admin", "--random"]);
+    place.succeeds(&["fmt", "--check"]);
+    place.succeeds(&["client", "kafka", "--out", "app"]);
+    let password = place.succeeds(&["secrets", "show", "kafka-admin"]);
+    assert!(place.read("app/client.properties").contains(&format!("password=\"{}\";", password.trim_end())));
+    let listener = "listener \"mutual\" port=9095 protocol=\"ssl\" client-auth=\"required\"\nbroker-password";
+    place.edit("cluster.kdl", "broker-password", listener);
+    place.succeeds(&["client", "kafka", "--listener", "mutual", "--account", "reader", "--out", "app"]);
+    place.output_of("openssl", &["verify", "-purpose", "sslclient", "-CAfile", "ca.pem", "app/client.pem"]);
+}
+
+#[test]
 fn software_that_contains_the_plugin_keeps_its_newest_version() {
     let place = Workplace::new();
     let plugin = place.0.path().join("install/opensearch-3.6.0/plugins/opensearch-security");

@@ -205,8 +205,8 @@ impl Trial {
 
 fn rendered_file(modules: &KnownModules, cluster_file: &str, host: &str, name: &str) -> Option<String> {
     let loaded = modules.load(&DiskFiles, cluster_file).0?;
-    let sealed = |name: &String| (name.clone(), Secret::sealed(Digest::of(name.as_bytes())));
-    let secrets = loaded.cluster.secrets.keys().map(sealed).collect();
+    let unknown = |name: &String| (name.clone(), Secret::unknown(Digest::of(name.as_bytes())));
+    let secrets = loaded.cluster.secrets.keys().map(unknown).collect();
     let instances = without_refusals(&loaded, &made_up_lock(&loaded.cluster), &secrets);
     let instance = instances.iter().find(|instance| instance.id.host.as_str() == host)?;
     let file = instance.files.iter().find(|file| file.place == FilePlace::Generation(name.to_owned()))?;

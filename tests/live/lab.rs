@@ -226,9 +226,10 @@ impl Lab {
         command.args(args).current_dir(&self.controller).env("XDG_CACHE_HOME", &self.cache_home).env("NO_COLOR", "1");
         let maven_options = format!("{} {QUICK_JAVA}", std::env::var("MAVEN_OPTS").unwrap_or_default());
         command.env("MAVEN_OPTS", maven_options).env("ES_CLUSTER_MIRROR", shared::mirror()).stdin(Stdio::null());
-        // A test may give the operator a home folder.
-        command
-            .envs(Some(self.controller.with_file_name("home")).filter(|home| home.exists()).map(|home| ("HOME", home)));
+        // A test may give the operator a home folder, and one for temporary files.
+        let folders =
+            [("HOME", "home"), ("TMPDIR", "tmp")].map(|(name, folder)| (name, self.controller.with_file_name(folder)));
+        command.env_remove("ES_CLUSTER_KEY_FILE").envs(folders.into_iter().filter(|(_, folder)| folder.exists()));
         command
     }
 

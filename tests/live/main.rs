@@ -102,6 +102,7 @@ mod running;
 mod saved;
 mod scheduler;
 mod sdc;
+mod sealed;
 mod search;
 mod search_accounts;
 mod search_bundle;

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 /// Files below a folder.
-fn files(folder: &Path) -> Vec<PathBuf> {
+pub fn files(folder: &Path) -> Vec<PathBuf> {
     let mut found = Vec::new();
     for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
         match entry.file_type() {
@@ -22,7 +22,7 @@ fn files(folder: &Path) -> Vec<PathBuf> {
     found
 }
 
-fn holds(bytes: &[u8], value: &str) -> bool {
+pub fn holds(bytes: &[u8], value: &str) -> bool {
     bytes.windows(value.len()).any(|part| part == value.as_bytes())
 }
 
@@ -154,4 +154,50 @@ fn a_secret_is_in_the_files_that_need_it_and_nowhere_else() {
     let system = Command::new("journalctl").args(["--no-pager", "--since", "-10min"]).output();
     let system = system.map(|output| output.stdout).unwrap_or_default();
     assert!(!holds(&system, FIRST) && !holds(&system, SECOND), "the system's journal");
+}
+
+/// Makes an operator's home with an SSH key, beside the controller's folder. Returns the public key.
+pub fn new_operator(lab: &Lab, name: &str) -> String {
+    let key = lab.controller.with_file_name(name).join(".ssh/id_ed25519");
+    fs::create_dir_all(key.parent().expect("a folder")).expect("a home");
+    let made = Command::new("ssh-keygen").args(["-q", "-t", "ed25519", "-N", "", "-C", name, "-f"]).arg(&key).status();
+    assert!(made.expect("ssh-keygen").success());
+    fs::read_to_string(key.with_extension("pub")).expect("a public key")
+}
+
+/// Later commands run in this operator's home. The home before it is deleted.
+pub fn become_operator(lab: &Lab, name: &str) {
+    let home = lab.controller.with_file_name("home");
+    _ = fs::remove_dir_all(&home);
+    fs::rename(lab.controller.with_file_name(name), home).expect("a home");
+}
+
+#[test]
+fn sealing_restarts_nothing_and_a_sealed_password_is_replaced_from_a_recovered_folder() {
+    const VALUE: &str = "a-password-to-be-sealed";
+    let declared = CLUSTER.replace("{ databases 16; }", "{ databases 16; password \"word\"; }");
+    let lab = Lab::new("sealing", &format!("{declared}\n{SECRET}\n"));
+    fs::write(lab.controller.join("password"), VALUE).expect("a secret");
+    let mut lab = converged(lab);
+    let (anns_key, bobs_key) = (new_operator(&lab, "ann"), new_operator(&lab, "bob"));
+    become_operator(&lab, "ann");
+    lab.esplan(&["secrets", "seal", "--for", &anns_key]).expect(0);
+    only_the_description(&lab);
+    lab.esplan(&["secrets", "add-operator", &bobs_key]).expect(0);
+    only_the_description(&lab);
+
+    become_operator(&lab, "bob");
+    lab.esplan(&["recover", &lab.prefix("node2").to_string_lossy(), "--out", "../recovered"]).expect(0);
+    fs::remove_dir_all(&lab.controller).expect("ann's folder");
+    lab.controller.set_file_name("recovered");
+    lab.esplan(&["--detailed-exitcode"]).expect(0);
+    lab.esplan(&["secrets", "set", "word", "--random"]).expect(0);
+    lab.esapply(&[]).expect(0);
+    let new = lab.esplan(&["secrets", "show", "word"]).expect(0).stdout;
+    for host in 1..=3 {
+        let login = |password: &str| redis(&lab, host, &format!("AUTH {password}")).expect("an answer");
+        assert!(login(new.trim_end()).contains("+OK") && login(VALUE).contains("WRONGPASS"), "node{host}");
+    }
+    let in_clear = places(&lab, new.trim_end());
+    assert!(!in_clear.is_empty() && in_clear.iter().all(|file| file.ends_with("redis.conf")), "{in_clear:?}");
 }

@@ -34,6 +34,9 @@ pub struct InitFlags {
     /// Give every port TLS and a login: also writes a CA, and passwords into a folder that git ignores.
     #[arg(long)]
     pub secure: bool,
+    /// Seal the secrets for this public key, of SSH or age, so that git and the hosts carry them. Can be given several times.
+    #[arg(long, value_name = "KEY", requires = "secure")]
+    pub seal_for: Vec<String>,
 }
 
 /// Writes the file and its lock. Never overwrites a file.
@@ -56,9 +59,11 @@ pub(crate) async fn init(common: &CommonFlags, flags: &InitFlags, terminal: &Ter
         services: services(&modules, &flags.with)?.into_iter().map(FirstService::new).collect(),
         hosts: if flags.sandbox { None } else { Some(hosts::named(&flags.hosts)?) },
         is_secured: flags.secure,
+        sealed_for: None,
     };
     if flags.secure {
         secure::refuse_obstacles(&common.file, &first, &modules)?;
+        first.sealed_for = secure::operators(&common.file, &flags.seal_for)?;
     }
     if let Some(list) = &mut first.hosts {
         hosts::look_at(list, &common.file, terminal).await;

@@ -2,29 +2,38 @@
 
 use super::software::lock_with_plugins;
 use super::text::{CA_FILE, CA_KEY, FirstPlatform, SECRETS_FOLDER};
+use crate::cli::claim::rfc3339;
 use crate::cli::error::CliError;
 use crate::cli::files::beside;
 use crate::cli::flags::CommonFlags;
 use crate::cli::format::write;
 use crate::cli::lock::{LockFlags, lock};
+use crate::cli::sealed_file::{self, StoredSecrets};
 use crate::cli::terminal::Terminal;
-use crate::cli::{pinned_modules, private_files};
+use crate::cli::{pinned_modules, private_files, secret_commands, secret_stores};
 use crate::lock::Lock;
 use crate::model::{Hidden, Module};
 use crate::pki::{self, KeyAndCertificate};
 use crate::render;
-use ring::rand::{SecureRandom as _, SystemRandom};
+use crate::sealed::SealedSecrets;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::SystemTime;
-
-/// Random bytes in a password.
-const PASSWORD_BYTES: usize = 16;
 
 /// Refuses a platform that can't be secured or written. `modules` are all that exist.
 pub(super) fn refuse_obstacles(file: &Path, first: &FirstPlatform, modules: &[Arc<Module>]) -> Result<(), CliError> {
     refuse_open_services(first, modules)?;
     refuse_existing(file)
+}
+
+/// The operators with these public keys; `None` without keys. Refuses before the downloads if this operator is not among them.
+pub(super) fn operators(file: &Path, keys: &[String]) -> Result<Option<SealedSecrets>, CliError> {
+    if keys.is_empty() {
+        return Ok(None);
+    }
+    let secrets = secret_commands::for_operators(keys)?;
+    StoredSecrets::new(file, &secrets)?;
+    Ok(Some(secrets))
 }
 
 /// Writes the platform.
@@ -49,12 +58,18 @@ pub(super) async fn init(common: &CommonFlags, mut first: FirstPlatform, termina
         }
     }
     written?;
-    let [file, ca, secrets, ..] = paths(&common.file).map(|path| path.display().to_string());
-    terminal.print(&format!(
-        "{file}, {ca}: written\n\
-         {secrets}: the key of the CA and {}; git ignores this folder, so keep a copy in a safe place\n",
-        render::count(first.passwords().count(), "password"),
-    ));
+    let [file, ca, folder, sealed, ..] = paths(&common.file).map(|path| path.display().to_string());
+    let content = format!("the key of the CA and {}", render::count(first.passwords().count(), "password"));
+    terminal.print(&format!("{file}, {ca}: written\n"));
+    terminal.print(&match &first.sealed_for {
+        Some(secrets) => {
+            format!("{sealed}: {content}, sealed for {}; add it to git\n", secrets.index().operator_names())
+        }
+        None => format!(
+            "{folder}: {content}; git ignores this folder, so keep a copy in a safe place\n  \
+             or let git and the hosts carry them, encrypted: esplan secrets seal --for ~/.ssh/id_ed25519.pub\n"
+        ),
+    });
     Ok(())
 }
 
@@ -86,9 +101,9 @@ fn refuse_open_services(first: &FirstPlatform, modules: &[Arc<Module>]) -> Resul
 }
 
 /// Everything that it writes, also through `esplan lock`.
-fn paths(file: &Path) -> [PathBuf; 5] {
+fn paths(file: &Path) -> [PathBuf; 6] {
     let [ca, secrets, lock] = [CA_FILE, SECRETS_FOLDER, "cluster.lock"].map(|name| beside(file, name));
-    [file.to_owned(), ca, secrets, lock, pinned_modules::folder(file)]
+    [file.to_owned(), ca, secrets, sealed_file::path(file), lock, pinned_modules::folder(file)]
 }
 
 fn refuse_existing(file: &Path) -> Result<(), CliError> {
@@ -100,22 +115,32 @@ fn refuse_existing(file: &Path) -> Result<(), CliError> {
 }
 
 fn write_files(file: &Path, first: &FirstPlatform, ca: &KeyAndCertificate, locked: &Lock) -> Result<(), CliError> {
-    let [file, ca_file, secrets, lock_file, _] = paths(file);
-    private_files::make_folder(&secrets)?;
-    private_files::write(&secrets, CA_KEY, &ca.key)?;
+    let [file, ca_file, folder, _, lock_file, _] = paths(file);
+    let mut values = vec![(CA_KEY, Hidden::new(ca.key.expose().trim_end()))];
     for name in first.passwords() {
-        private_files::write(&secrets, name, &new_password()?)?;
+        values.push((name, secret_stores::random_password()?));
+    }
+    match &first.sealed_for {
+        Some(operators) => write_sealed(&file, operators.clone(), values)?,
+        None => write_in_clear(&folder, &values)?,
     }
     write(&ca_file, &ca.certificate)?;
     write(&lock_file, &locked.to_kdl())?;
     write(&file, &first.text())
 }
 
-/// A line of hexadecimal digits, which no format has to escape.
-fn new_password() -> Result<Hidden, CliError> {
-    let mut bytes = [0; PASSWORD_BYTES];
-    SystemRandom::new()
-        .fill(&mut bytes)
-        .map_err(|_| CliError::new("the system gives no random numbers for a password"))?;
-    Ok(Hidden::new(&format!("{}\n", data_encoding::HEXLOWER.encode(&bytes))))
+fn write_sealed(file: &Path, mut secrets: SealedSecrets, values: Vec<(&str, Hidden)>) -> Result<(), CliError> {
+    let now = rfc3339(SystemTime::now());
+    for (name, value) in values {
+        secrets.set(name, value, &now);
+    }
+    StoredSecrets::new(file, &secrets)?.write()
+}
+
+fn write_in_clear(folder: &Path, values: &[(&str, Hidden)]) -> Result<(), CliError> {
+    private_files::make_folder(folder)?;
+    for (name, value) in values {
+        private_files::write(folder, name, &Hidden::new(&format!("{}\n", value.expose())))?;
+    }
+    Ok(())
 }

@@ -3,6 +3,7 @@
 use crate::diag::SourceId;
 use crate::layout;
 use crate::model::{Module, Name, RequirementKind, Version};
+use crate::sealed::SealedSecrets;
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::net::IpAddr;
@@ -27,6 +28,8 @@ pub(super) struct FirstPlatform {
     pub(super) services: Vec<FirstService>,
     /// Whether it has a CA, and its roles the lines of `secure-starter`.
     pub(super) is_secured: bool,
+    /// The operators, with no secret yet; `None`: each secret gets a file in clear.
+    pub(super) sealed_for: Option<SealedSecrets>,
 }
 
 /// The hosts over SSH.
@@ -143,13 +146,20 @@ impl FirstPlatform {
         if !self.is_secured {
             return String::new();
         }
+        let advice = match self.sealed_for {
+            Some(_) => "Encrypted for the operators' keys. `esplan secrets --help` shows how to read and change them.",
+            None => "Git ignores these files. Keep a copy of them in a safe place.",
+        };
         let mut text = format!(
             "// Each instance gets a certificate of this CA. Run `esapply` at least once a month: it renews them.\n\
              ca \"{CA_NAME}\" certificate=\"{CA_FILE}\" key=\"{CA_KEY}\" lifetime=\"90d\" renew-before=\"45d\"\n\n\
-             // Git ignores these files. Keep a copy of them in a safe place.\nsecrets {{\n"
+             // {advice}\nsecrets {{\n"
         );
         for name in [CA_KEY].into_iter().chain(self.passwords()) {
-            _ = writeln!(text, "    secret \"{name}\" \"{SECRETS_FOLDER}/{name}\" from=\"file\"");
+            _ = match self.sealed_for {
+                Some(_) => writeln!(text, "    secret \"{name}\" from=\"sealed\""),
+                None => writeln!(text, "    secret \"{name}\" \"{SECRETS_FOLDER}/{name}\" from=\"file\""),
+            };
         }
         text + "}\n"
     }

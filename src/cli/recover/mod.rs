@@ -1,6 +1,7 @@
 //! `esplan recover`: a working folder from the description that every host carries.
 
 mod named_hosts;
+mod summary;
 
 use super::description::plain;
 use super::error::CliError;
@@ -11,23 +12,21 @@ use super::private_files;
 use super::terminal::Terminal;
 use crate::desired::Description;
 use crate::inventory::printable;
-use crate::model::{Cluster, HostSpec, SecretSource, SshOptions, TransportKind};
-use crate::remote::{Local, NoDescription, RECOVERED_KEYS, SettingsError, Ssh, SshHosts, Transport, read_description};
+use crate::model::{Cluster, HostSpec, SshOptions, TransportKind};
+use crate::remote::{Local, NoDescription, SettingsError, Ssh, SshHosts, Transport, read_description};
 use crate::render::count;
 use futures::StreamExt as _;
 use std::fmt::Write as _;
 use std::fs;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
+use summary::{LONGEST, missing_files, summary};
 
 /// Hosts that are asked at the same time.
 const PARALLEL_HOSTS: usize = 64;
 
 /// Most files that a question names.
 const NAMED: usize = 5;
-
-/// Longest text of a host, in characters.
-const LONGEST: usize = 300;
 
 /// Flags of `esplan recover`.
 #[derive(Debug, Clone, clap::Args)]
@@ -85,7 +84,7 @@ pub(crate) async fn recover(common: &CommonFlags, flags: &RecoverFlags, terminal
         let why = printable(&why.to_string(), LONGEST);
         terminal.complain(&format!("note: {host} did not say what it carries: {why}\n"));
     }
-    terminal.print(&summary(&flags.out, &chosen, &cluster));
+    terminal.print(&summary(&flags.out, &chosen.description, &cluster));
     Ok(Exit::Done)
 }
 
@@ -140,7 +139,7 @@ fn ignore_secrets(folder: &Path, description: &Description, cluster: &Cluster) -
     let folder = plain(folder);
     let file = folder.join(&description.record.file);
     for secret in cluster.secrets.values() {
-        let SecretSource::File(path) = &secret.source else { continue };
+        let Some(path) = secret.source.file() else { continue };
         let path = plain(&load::beside(&file, path));
         if path.parent().is_some_and(|parent| parent.starts_with(&folder)) {
             private_files::ignore(&path)?;
@@ -336,49 +335,4 @@ fn move_to(folder: tempfile::TempDir, out: &Path) -> Result<(), CliError> {
         _ = fs::remove_dir_all(&made);
         failed(cause)
     })
-}
-
-/// The files that hosts don't carry; empty when there are none.
-fn missing_files(description: &Description) -> String {
-    let files: Vec<String> = description.record.left_out.iter().map(|path| printable(path, LONGEST)).collect();
-    if files.is_empty() {
-        return String::new();
-    }
-    format!("Add these files, which hosts don't carry, because secrets are in them: {}\n", files.join(", "))
-}
-
-/// What was written, and what the operator has to add.
-fn summary(out: &Path, chosen: &PlatformState, cluster: &Cluster) -> String {
-    let record = &chosen.description.record;
-    let shown = |text: &str| printable(text, LONGEST);
-    let mut text = format!(
-        "{}: the platform {} as {} applied it at {}\n",
-        out.display(),
-        cluster.name.as_str(),
-        shown(&record.by),
-        shown(&record.at)
-    );
-    if let Some(commit) = &record.commit {
-        _ = writeln!(text, "It was made from commit {} in {}.", shown(commit), shown(&record.from));
-    }
-    if chosen.description.files.keys().any(|path| path.ends_with(RECOVERED_KEYS)) {
-        _ = writeln!(text, "The hosts are known by the keys in {RECOVERED_KEYS}, which came with it.");
-    }
-    if !cluster.secrets.is_empty() {
-        text.push_str("Supply these secrets first:\n");
-    }
-    for (name, secret) in &cluster.secrets {
-        let source = match &secret.source {
-            SecretSource::Env(variable) => format!("the environment variable {variable}"),
-            SecretSource::File(path) => format!("the file {path}"),
-            SecretSource::Command(words) => format!("the output of `{}`", words.join(" ")),
-        };
-        let when = if cluster.authority_with_key(name).is_some() { " (only to sign certificates)" } else { "" };
-        _ = writeln!(text, "  {}: {}{when}", shown(name), shown(&source));
-    }
-    text.push_str(&missing_files(&chosen.description));
-    let file = out.join(&record.file);
-    let modules = record.modules.as_ref().map(|modules| format!(" --modules {}", out.join(modules).display()));
-    _ = writeln!(text, "Next: esplan --file {}{}", file.display(), modules.unwrap_or_default());
-    text
 }

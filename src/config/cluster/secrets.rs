@@ -49,7 +49,7 @@ pub(super) fn secrets_section() -> Part<IndexMap<String, SecretSpec>, ()> {
 }
 
 /// The source of a secret's value.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub enum SecretSource {
     /// An environment variable of the controller.
     Env(String),
@@ -57,24 +57,33 @@ pub enum SecretSource {
     File(String),
     /// The standard output of a command on the controller.
     Command(Vec<String>),
+    /// The sealed file beside the cluster's file, under the secret's name.
+    Sealed,
+}
+
+impl SecretSource {
+    /// The path of a file, relative to the cluster's file.
+    pub fn file(&self) -> Option<&str> {
+        if let Self::File(path) = self { Some(path) } else { None }
+    }
 }
 
 /// A kind of source.
 #[derive(Clone, Copy)]
 struct Store {
-    /// What its values are, and an example of them.
+    /// What its values are, and an example of them with a space in front.
     needs: &'static str,
     example: &'static str,
     /// `None` if there are too few or too many values.
     source: fn(&[String]) -> Option<SecretSource>,
 }
 
-const STORES: [(&str, Store); 3] = [
+const STORES: [(&str, Store); 4] = [
     (
         "env",
         Store {
             needs: "the name of one variable",
-            example: "\"VARIABLE\"",
+            example: " \"VARIABLE\"",
             source: |words| only(words).map(SecretSource::Env),
         },
     ),
@@ -82,7 +91,7 @@ const STORES: [(&str, Store); 3] = [
         "file",
         Store {
             needs: "the path of one file",
-            example: "\"/path/of/file\"",
+            example: " \"/path/of/file\"",
             source: |words| only(words).map(SecretSource::File),
         },
     ),
@@ -90,9 +99,13 @@ const STORES: [(&str, Store); 3] = [
         "command",
         Store {
             needs: "the words of a command",
-            example: "\"pass\" \"show\" \"name\"",
+            example: " \"pass\" \"show\" \"name\"",
             source: |words| (!words.is_empty()).then(|| SecretSource::Command(words.to_vec())),
         },
+    ),
+    (
+        "sealed",
+        Store { needs: "only its name", example: "", source: |words| words.is_empty().then_some(SecretSource::Sealed) },
     ),
 ];
 
@@ -107,7 +120,7 @@ fn source() -> Part<SecretSource, ()> {
         store.map_err(|expected| if expected.help.is_some() { expected } else { expected.help(other_stores) })
     });
     let written = parts! {
-        /// A variable, a file, or the words of a command.
+        /// A variable, a file, or the words of a command; nothing for `sealed`.
         words = arg("SOURCE", text()).called("the source of a secret").several(),
         /// The kind of SOURCE.
         from = prop("from", store).needed(),
@@ -116,7 +129,7 @@ fn source() -> Part<SecretSource, ()> {
     written.and_then(|((from, Store { needs, example, source }), words), node, ()| {
         source(&words).or_else(|| {
             let diag = Diag::at(Code::Missing, node.span(), format!("a secret from=\"{from}\" needs {needs}"));
-            let help = format!("write secret \"name\" from=\"{from}\" {example}");
+            let help = format!("write secret \"name\" from=\"{from}\"{example}");
             node.cx.fail(diag.label(format!("expected {needs}")).help(help))
         })
     })

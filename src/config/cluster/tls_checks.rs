@@ -68,4 +68,9 @@ impl Cluster {
     pub fn authority_with_key(&self, secret: &str) -> Option<&Authority> {
         self.authorities.values().find(|authority| authority.key().is_some_and(|key| key.as_str() == secret))
     }
+
+    /// Whether a secret is the passphrase of another one.
+    pub fn is_passphrase(&self, secret: &str) -> bool {
+        self.secrets.values().filter_map(|spec| spec.passphrase.as_ref()).any(|passphrase| passphrase.value == secret)
+    }
 }

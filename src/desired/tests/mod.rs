@@ -86,7 +86,7 @@ impl TestFiles {
         }
         artifacts.retain(|key, _| lock(key));
         let secret = Secret::new("tiny", "store-key", &self.secret);
-        let secret = if self.sealed { Secret::sealed(secret.mark()) } else { secret };
+        let secret = if self.sealed { Secret::unknown(secret.mark()) } else { secret };
         let secrets = [("store-key".to_owned(), secret)].into_iter().collect();
         expand(&loaded, &Lock { artifacts }, Digest::of(b"lock"), &secrets)
     }

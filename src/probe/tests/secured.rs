@@ -210,7 +210,7 @@ async fn http_probes_log_in_and_report_a_rejected_or_missing_password() {
     // An instance that still runs with the previous value is probed with it.
     assert!(ask(Secret::new("lab", "word", "the next one").with_previous(VALUE)).await.holds());
     unknown(&ask(Secret::new("lab", "word", "a").with_previous("b")).await, "rejects the value");
-    unknown(&ask(Secret::sealed(Digest::of(b"x"))).await, "the value of secret `word` is not known here");
+    unknown(&ask(Secret::unknown(Digest::of(b"x"))).await, "the value of secret `word` is not known here");
     // The fallback counts only where the role has no secret of its own.
     for (secret, fallback) in [("missing", "password"), ("password", "missing")] {
         let auth = Auth { secret: name(secret), fallback: Some(name(fallback)), ..connection.auth.clone().unwrap() };

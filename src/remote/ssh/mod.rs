@@ -28,6 +28,7 @@ mod upload;
 
 pub use hosts::SshHosts;
 pub use pass::Passed;
+pub use passphrase::{NoPassphrase, ask as ask_passphrase};
 pub use settings::{RECOVERED_KEYS, SettingsError};
 
 use super::transport::{

@@ -9,9 +9,11 @@ const LONGEST: usize = 1024;
 
 /// Why there is no passphrase.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub(super) enum NoPassphrase {
+pub enum NoPassphrase {
+    /// The process has no controlling terminal.
     #[error("there is no terminal to ask for its passphrase")]
     NoTerminal,
+    /// The answer was empty, or the question was interrupted.
     #[error("no passphrase was given")]
     NotGiven,
 }
@@ -30,7 +32,7 @@ impl Drop for Restore<'_> {
 }
 
 /// Asks on the controlling terminal without echo. Blocks until there is an answer.
-pub(super) fn ask(prompt: &str) -> Result<Vec<u8>, NoPassphrase> {
+pub fn ask(prompt: &str) -> Result<Vec<u8>, NoPassphrase> {
     let open = File::options().read(true).write(true).open("/dev/tty");
     let mut terminal = open.map_err(|_| NoPassphrase::NoTerminal)?;
     let before = tcgetattr(&terminal).map_err(|_| NoPassphrase::NoTerminal)?;

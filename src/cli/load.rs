@@ -155,8 +155,13 @@ pub(crate) async fn declared_with_facts(
     let (lock, digest) = read_lock(common, &mut sources)?;
     let sealed = StoredSecrets::of_cluster(&common.file, &loaded.cluster)?;
     let mut secrets = secrets::read(&loaded, &common.file, sealed.as_ref(), snapshot).await?;
-    // As es_cluster writes it, so that the line ends of a checkout are no change.
-    files.extend(sealed.map(|sealed| (sealed.path.to_string_lossy().into_owned(), sealed.file.to_text().into_bytes())));
+    if let Some(sealed) = sealed {
+        // As es_cluster writes it, so that the line ends of a checkout are no change.
+        let text = sealed.file.to_text();
+        // A run brings it to the hosts, so a saved plan holds only for this very file.
+        loaded.file_digest = Digest::of_parts([&loaded.file_digest.bytes()[..], text.as_bytes()]);
+        files.insert(sealed.path.to_string_lossy().into_owned(), text.into_bytes());
+    }
     let own = OwnCertificates::open(&mut loaded, &mut secrets.values, &mut files, secrets.recorded.unwrap_or_default())
         .map_err(|mistakes| CliError::from_diagnostics(mistakes, &sources))?;
     let (platform, mistakes): (Option<Platform>, Diagnostics) =

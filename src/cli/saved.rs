@@ -83,7 +83,8 @@ pub(crate) fn read(path: &Path) -> Result<Saved, CliError> {
 pub(crate) fn check_still_holds(path: &Path, saved: &Plan, planned: &Planned) -> Result<(), CliError> {
     let shown = path.display();
     if saved.cluster != planned.plan.cluster || saved.inputs != planned.plan.inputs {
-        let message = format!("cluster.kdl, the modules or cluster.lock have changed since {shown} was made");
+        let message =
+            format!("cluster.kdl, the modules, cluster.lock or cluster.secrets have changed since {shown} was made");
         return Err(CliError::with_help(format!("{message}; nothing was changed"), MAKE_NEW_PLAN).exiting(Exit::Stale));
     }
     if let Some(stale) = saved.stale(&planned.inventory) {

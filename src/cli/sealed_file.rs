@@ -1,12 +1,14 @@
 //! The sealed file beside the cluster's file: reads it, opens it with the operator's key, and writes it.
 
 use super::error::CliError;
-use super::files::DiskFiles;
+use super::files::{DiskFiles, beside};
 use super::format;
+use super::terminal::Terminal;
 use crate::config::Files as _;
 use crate::model::{Cluster, FileFormat, SecretSource, SecretSpec};
 use crate::sealed::{BadPublicKey, NamedRecipient, OperatorKey, PrivateKeyPlace, SealError, SealedFile, SealedSecrets};
 use crate::settings;
+use std::fs::{File, TryLockError};
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
@@ -38,6 +40,16 @@ pub(super) fn path(cluster_file: &Path) -> PathBuf {
 /// Whether a declaration needs the sealed file.
 pub(super) fn is_needed_by(spec: &SecretSpec) -> bool {
     [Some(&spec.source), spec.previous.as_ref()].contains(&Some(&SecretSource::Sealed))
+}
+
+/// Locks the folder of the cluster's file until the result is dropped, so that two commands don't overwrite each other's
+/// change. `None` where the file system has no such locks; [`StoredSecrets::replace`] then still notices most of them.
+pub(super) fn lock_folder(cluster_file: &Path, terminal: &Terminal) -> Option<File> {
+    let folder = File::open(beside(cluster_file, ".")).ok()?;
+    if let Err(TryLockError::WouldBlock) = folder.try_lock() {
+        terminal.complain("waiting for another `esplan secrets` in this folder\n");
+    }
+    folder.lock().ok().map(|()| folder)
 }
 
 impl StoredSecrets {
@@ -111,6 +123,11 @@ impl StoredSecrets {
     /// Decrypts the secrets with the operator's key. May ask for its passphrase.
     pub(super) fn open(&self) -> Result<SealedSecrets, CliError> {
         self.decrypt(&key_place()?).map_err(|error| failure(&self.path, &error))
+    }
+
+    /// Whether it is sealed for the key that this process has opened a file with.
+    pub(super) fn is_for_found_key(&self) -> bool {
+        FOUND_KEY.lock().unwrap_or_else(PoisonError::into_inner).as_ref().is_some_and(|key| self.file.is_for(key))
     }
 
     fn decrypt(&self, place: &PrivateKeyPlace) -> Result<SealedSecrets, SealError> {
@@ -190,9 +207,7 @@ fn failure(path: &Path, error: &SealError) -> CliError {
     let shown = path.display();
     let help = match error {
         SealError::Damaged(_) => "take it from git, or from a host: esplan recover HOST --out DIR".to_owned(),
-        SealError::Conflict => format!(
-            "take one side, as with `git checkout --theirs {shown}`, and repeat the `esplan secrets` commands of the other"
-        ),
+        SealError::Conflict => "each side may have the only copy of a value, so follow \"Merge two branches\" in `esplan manual secrets`".to_owned(),
         SealError::NewerFormat(_) => "update es_cluster".to_owned(),
         SealError::NotAnOperator { .. } => format!(
             "name your private key: {KEY_VARIABLE}=FILE; or ask an operator to run `esplan secrets add-operator YOUR_KEY.pub`"

@@ -7,7 +7,7 @@ use super::secret_stores::{SecretDecoding, SecretStores, SecretValue};
 use crate::config::Loaded;
 use crate::desired::Platform;
 use crate::model::{Cluster, Digest, Hidden, Role, Secret, SecretSource, SecretSpec};
-use crate::pki::{self, OwnKey, RecordedSecrets};
+use crate::pki::{self, OwnKey, RecordedSecrets, SigningKey};
 use indexmap::IndexMap;
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -73,9 +73,35 @@ pub(super) async fn read(
     if !missing.is_empty() {
         return Err(without_values(&missing));
     }
+    if snapshot.is_none() {
+        secrets.warnings.extend(unusable_ca_keys(cluster, &stores).await);
+    }
     secrets.warn_of_assumed(cluster, "no command runs", |source| matches!(source, SecretSource::Command(_)));
     secrets.warn_of_assumed(cluster, "the sealed file is not opened", |source| *source == SecretSource::Sealed);
     Ok(secrets)
+}
+
+/// A warning for each sealed key that its CA can't sign with. Otherwise that would show only at the next renewal.
+async fn unusable_ca_keys(cluster: &Cluster, stores: &SecretStores) -> Vec<String> {
+    let is_sealed = |spec: &&SecretSpec| spec.source == SecretSource::Sealed;
+    let mut warnings = Vec::new();
+    for key in cluster.secrets.values().filter(is_sealed) {
+        let Some(ca) = cluster.authority_with_key(key.name.as_str()) else { continue };
+        let passphrase = key.passphrase.as_ref().and_then(|name| cluster.secrets.get(name.as_str()));
+        // A passphrase from another source is read only to sign.
+        if !passphrase.iter().all(is_sealed) {
+            continue;
+        }
+        let read = key_of_authority(key, passphrase, stores).await.map_err(|(why, _)| why);
+        if let Err(why) = read.and_then(|pem| SigningKey::new(&ca.certificate, &pem).map_err(|why| why.to_string())) {
+            warnings.push(format!(
+                "the CA `{}` can't sign, so no certificate can be renewed: {why}\n  \
+                 correct the CA's `certificate`, or seal its key: esplan secrets set {} < FILE",
+                ca.name, key.name
+            ));
+        }
+    }
+    warnings
 }
 
 /// `keys` are the secrets that are private keys of services.

@@ -35,7 +35,7 @@ pub struct SealedIndex {
 }
 
 /// What is public of a sealed secret.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SealedEntry {
     /// When its value was sealed, RFC 3339. A reviewer sees from it which secret a commit changes.
@@ -43,6 +43,9 @@ pub struct SealedEntry {
     /// Removed operators that could read this value.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub known_to: BTreeSet<String>,
+    /// The same of the previous value, in case the secret goes back to it.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    previous_known_to: BTreeSet<String>,
 }
 
 /// The value of a sealed secret, and the one before it.
@@ -151,7 +154,7 @@ impl SealedIndex {
         let is_secret = |(name, entry): (&String, &SealedEntry)| {
             is_name(name)
                 && humantime::parse_rfc3339(&entry.set_at).is_ok()
-                && entry.known_to.iter().all(|name| NamedRecipient::is_name(name))
+                && entry.known_to.iter().chain(&entry.previous_known_to).all(|name| NamedRecipient::is_name(name))
         };
         !self.operators.is_empty() && self.operators.iter().all(is_operator) && self.secrets.iter().all(is_secret)
     }
@@ -175,12 +178,19 @@ impl SealedSecrets {
 
     /// Gives a secret a value, and keeps the one before it. The same value changes nothing.
     pub fn set(&mut self, name: &str, value: Hidden, now: &str) {
-        let previous = self.values.get(name).map(|before| before.current.clone());
-        if previous.as_ref() == Some(&value) {
+        let before = self.values.get(name);
+        if before.is_some_and(|before| before.current == value) {
             return;
         }
+        let goes_back = before.is_some_and(|before| before.previous.as_ref() == Some(&value));
+        let previous = before.map(|before| before.current.clone());
         self.values.insert(name.to_owned(), SealedValue { current: value, previous });
-        self.index.secrets.insert(name.to_owned(), SealedEntry { set_at: now.to_owned(), known_to: BTreeSet::new() });
+        let entry = self.index.secrets.entry(name.to_owned()).or_default();
+        now.clone_into(&mut entry.set_at);
+        std::mem::swap(&mut entry.known_to, &mut entry.previous_known_to);
+        if !goes_back {
+            entry.known_to.clear();
+        }
     }
 
     /// Deletes a secret.
@@ -199,6 +209,7 @@ impl SealedSecrets {
         self.index.operators.remove(name);
         for entry in self.index.secrets.values_mut() {
             entry.known_to.insert(name.to_owned());
+            entry.previous_known_to.insert(name.to_owned());
         }
     }
 

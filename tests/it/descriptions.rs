@@ -163,12 +163,12 @@ fn a_host_that_names_only_itself_is_found_out_by_a_witness() {
 #[test]
 fn git_ignores_the_secrets_of_a_recovered_folder() {
     let sandbox = Sandbox::new();
-    let secrets = r#"secrets { secret "a" "secrets/a" from="file"; secret "b" "b[1]" from="file"; secret "c" "../c" from="file"; }"#;
+    let secrets = r#"secrets { secret "a" "secrets/a" from="file" { previous "old" from="file"; }; secret "b" "b[1]" from="file"; secret "c" "../c" from="file"; }"#;
     let file = fs::read_to_string(sandbox.path("cluster.kdl")).expect("a file") + secrets;
     carry(&sandbox.prefix(1), &description("sandbox", "ann@desk", &[("cluster.kdl", &file)]));
     let did = recover(&sandbox, 1, &[]);
     assert_eq!(did.code, 0, "{did:?}");
-    let script = "touch secrets/a 'b[1]' && git init -q && git add . && git ls-files";
+    let script = "touch old secrets/a 'b[1]' && git init -q && git add . && git ls-files";
     let added = Command::new("sh").args(["-c", script]).current_dir(sandbox.path("again")).output().expect("git");
     assert_eq!(String::from_utf8_lossy(&added.stdout), ".gitignore\ncluster.kdl\n");
     assert!(!sandbox.path(".gitignore").exists());

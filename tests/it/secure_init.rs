@@ -162,6 +162,16 @@ fn sealed_secrets_are_in_no_file_in_clear_and_still_sign() {
     place.edit("cluster.kdl", "broker-password", listener);
     place.succeeds(&["client", "kafka", "--listener", "mutual", "--account", "reader", "--out", "app"]);
     place.output_of("openssl", &["verify", "-purpose", "sslclient", "-CAfile", "ca.pem", "app/client.pem"]);
+
+    let set_ca_key = |source: &str| {
+        let script = format!("{source} | HOME=. '{}' secrets set ca-key 2>&1; true", env!("CARGO_BIN_EXE_esplan"));
+        place.output_of("sh", &["-c", &script])
+    };
+    let warnings = || place.esplan(&[]).stderr;
+    assert!(set_ca_key("echo oops").contains("it holds no private key"));
+    assert!(!warnings().contains("can't sign"));
+    assert!(set_ca_key("openssl genpkey -algorithm ed25519").contains("has a new value"));
+    assert!(warnings().contains("the CA `internal` can't sign"), "{}", warnings());
 }
 
 #[test]

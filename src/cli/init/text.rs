@@ -146,14 +146,10 @@ impl FirstPlatform {
         if !self.is_secured {
             return String::new();
         }
-        let advice = match self.sealed_for {
-            Some(_) => "Encrypted for the operators' keys. `esplan secrets --help` shows how to read and change them.",
-            None => "Git ignores these files. Keep a copy of them in a safe place.",
-        };
         let mut text = format!(
             "// Each instance gets a certificate of this CA. Run `esapply` at least once a month: it renews them.\n\
              ca \"{CA_NAME}\" certificate=\"{CA_FILE}\" key=\"{CA_KEY}\" lifetime=\"90d\" renew-before=\"45d\"\n\n\
-             // {advice}\nsecrets {{\n"
+             // `esplan manual secrets` says how to keep them safe, share them and change them.\nsecrets {{\n"
         );
         for name in [CA_KEY].into_iter().chain(self.passwords()) {
             _ = match self.sealed_for {

@@ -12,7 +12,7 @@ use super::private_files;
 use super::terminal::Terminal;
 use crate::desired::Description;
 use crate::inventory::printable;
-use crate::model::{Cluster, HostSpec, SshOptions, TransportKind};
+use crate::model::{Cluster, HostSpec, SecretSource, SshOptions, TransportKind};
 use crate::remote::{Local, NoDescription, SettingsError, Ssh, SshHosts, Transport, read_description};
 use crate::render::count;
 use futures::StreamExt as _;
@@ -138,8 +138,8 @@ fn confirm_single_source(flags: &RecoverFlags, taken: &Description, terminal: &T
 fn ignore_secrets(folder: &Path, description: &Description, cluster: &Cluster) -> Result<(), CliError> {
     let folder = plain(folder);
     let file = folder.join(&description.record.file);
-    for secret in cluster.secrets.values() {
-        let Some(path) = secret.source.file() else { continue };
+    let sources = cluster.secrets.values().flat_map(|secret| secret.previous.iter().chain([&secret.source]));
+    for path in sources.filter_map(SecretSource::file) {
         let path = plain(&load::beside(&file, path));
         if path.parent().is_some_and(|parent| parent.starts_with(&folder)) {
             private_files::ignore(&path)?;

@@ -45,7 +45,10 @@ fn state(spec: &SecretSpec, entry: Option<&SealedEntry>) -> String {
         (other, _) => secret_stores::in_words(other),
     }];
     parts.extend(spec.previous.is_some().then(|| "its previous value is still declared".to_owned()));
-    if let Some(entry) = entry.filter(|entry| spec.source == SecretSource::Sealed && !entry.known_to.is_empty()) {
+    if entry.is_some() && !sealed_file::is_needed_by(spec) {
+        parts.push(format!("operators can read a sealed copy: esplan secrets remove {}", spec.name));
+    }
+    if let Some(entry) = entry.filter(|entry| !entry.known_to.is_empty()) {
         let removed: Vec<&str> = entry.known_to.iter().map(String::as_str).collect();
         parts.push(format!("replace it: known to {}", removed.join(", ")));
     }

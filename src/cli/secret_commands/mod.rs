@@ -10,6 +10,7 @@ pub(super) use operators::for_operators;
 use super::error::CliError;
 use super::exit::Exit;
 use super::flags::CommonFlags;
+use super::sealed_file;
 use super::terminal::Terminal;
 
 /// The last line of each command that changes the sealed file.
@@ -71,6 +72,8 @@ pub enum SecretsCommand {
 
 /// Runs the command. It contacts no host.
 pub(crate) async fn secrets(common: &CommonFlags, flags: &SecretsFlags, terminal: &Terminal) -> Result<Exit, CliError> {
+    let only_reads = matches!(flags.command, None | Some(SecretsCommand::Show { .. }));
+    let _lock = if only_reads { None } else { sealed_file::lock_folder(&common.file, terminal) };
     let report = match &flags.command {
         None => list::list(common)?,
         Some(SecretsCommand::Seal { names, keys }) => values::seal(common, names, keys).await? + NEXT,
@@ -78,7 +81,7 @@ pub(crate) async fn secrets(common: &CommonFlags, flags: &SecretsFlags, terminal
         Some(SecretsCommand::Show { name }) => values::show(common, name)?,
         Some(SecretsCommand::Remove { name }) => values::remove(common, name)? + NEXT,
         Some(SecretsCommand::AddOperator { key }) => operators::add(common, key)? + NEXT,
-        Some(SecretsCommand::RemoveOperator { name }) => operators::remove(common, name)? + NEXT,
+        Some(SecretsCommand::RemoveOperator { name }) => operators::remove(common, name)?,
     };
     terminal.print(&report);
     Ok(Exit::Done)

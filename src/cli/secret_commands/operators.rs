@@ -1,10 +1,11 @@
 //! Adds and removes the operators of the sealed file.
 
+use super::NEXT;
 use crate::cli::error::CliError;
 use crate::cli::flags::CommonFlags;
-use crate::cli::load;
 use crate::cli::sealed_file::{self, StoredSecrets};
-use crate::model::Cluster;
+use crate::cli::{load, secret_stores};
+use crate::model::{Cluster, SecretSource};
 use crate::pki;
 use crate::sealed::SealedSecrets;
 use std::collections::BTreeSet;
@@ -76,20 +77,24 @@ pub(super) fn remove(common: &CommonFlags, name: &str) -> Result<String, CliErro
     for secret in known.keys() {
         _ = writeln!(report, "  {secret:width$}  {}", how_to_replace(secret, &loaded.cluster, &keys));
     }
-    Ok(report)
+    let own_removal = "That was your key. Next: commit the file; another operator must run `esapply`.\n";
+    Ok(report + if stored.is_for_found_key() { NEXT } else { own_removal })
 }
 
 /// `keys` are the secrets that are private keys of services.
 fn how_to_replace(secret: &str, cluster: &Cluster, keys: &BTreeSet<String>) -> String {
-    if !cluster.secrets.get(secret).is_some_and(sealed_file::is_needed_by) {
-        "it is not in use here; change it wherever its value is still valid".to_owned()
-    } else if cluster.authority_with_key(secret).is_some() {
+    let Some(spec) = cluster.secrets.get(secret) else {
+        return "it is not declared; change it wherever its value is still valid".to_owned();
+    };
+    if cluster.authority_with_key(secret).is_some() {
         "replace the CA: esplan manual certificates".to_owned()
     } else if keys.contains(secret) {
         "get a new key and certificate: esplan manual own-certificates".to_owned()
     } else if cluster.is_passphrase(secret) {
         "replace it together with its key".to_owned()
-    } else {
+    } else if spec.source == SecretSource::Sealed {
         format!("esplan secrets set {secret} --random")
+    } else {
+        format!("change it in {}", secret_stores::in_words(&spec.source))
     }
 }

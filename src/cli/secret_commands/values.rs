@@ -13,7 +13,7 @@ use crate::cli::sealed_file::{self, StoredSecrets};
 use crate::cli::{secret_stores, secrets};
 use crate::diag::nearest;
 use crate::model::{Cluster, Hidden, SecretSource, SecretSpec};
-use crate::pki;
+use crate::pki::{self, OwnKey, UnreadableKey};
 use crate::remote::ask_passphrase;
 use crate::render::count;
 use crate::sealed::SealedSecrets;
@@ -50,7 +50,12 @@ pub(super) async fn seal(common: &CommonFlags, names: &[String], keys: &[String]
     }
     let copies = spare_copies(&common.file, &loaded.cluster, &chosen, &files);
     if !copies.is_empty() {
-        _ = writeln!(report, "Delete the copies in clear, which es_cluster does not need now: {}", copies.join(" "));
+        _ = writeln!(
+            report,
+            "Delete the copies in clear, which {} does not need now: {}",
+            common.file.display(),
+            copies.join(" ")
+        );
     }
     Ok(report)
 }
@@ -90,7 +95,8 @@ fn refuse_idle_seal(
     if chosen.is_empty() && (has_file || !cluster.secrets.values().any(sealed_file::is_needed_by)) {
         return Err(CliError::with_help(
             "there is no secret to seal; nothing was written",
-            "name one that comes from a variable or a command: `esplan secrets seal SECRET`; `esplan secrets` lists them",
+            "name one that comes from a variable or a command: `esplan secrets seal SECRET`; \
+             or seal the same ones for a further key: `esplan secrets add-operator KEY`",
         ));
     }
     if keys.is_empty() && !has_file {
@@ -139,7 +145,10 @@ pub(super) fn set(common: &CommonFlags, name: &str, is_random: bool) -> Result<S
     let mut stored = StoredSecrets::read_existing(&common.file)?;
     let mut sealed = stored.open()?;
     let before = sealed.value(name).map(|value| value.current.clone());
-    if before.is_some() {
+    // After a merge the line may name a previous value that this file lacks. Then there is none to lose.
+    let lacks_previous =
+        spec.previous == Some(SecretSource::Sealed) && sealed.value(name).is_some_and(|value| value.previous.is_none());
+    if before.is_some() && !lacks_previous {
         refuse_unfinished_change(spec)?;
     }
     let is_key = cluster.authority_with_key(name).is_some() || pki::key_secrets(&loaded).contains(name);
@@ -158,7 +167,7 @@ pub(super) fn set(common: &CommonFlags, name: &str, is_random: bool) -> Result<S
 
     let mut report = format!("{}: {name} has a new value\n", stored.path.display());
     let mut declarations = EditedDeclarations::default();
-    if before.is_some() && is_password {
+    if before.is_some() && is_password && spec.previous.is_none() {
         declarations.edit(spec, &sources, LineEdit::AddPrevious)?;
         _ = writeln!(
             report,
@@ -185,7 +194,12 @@ fn given_value(name: &str, is_key: bool) -> Result<Hidden, CliError> {
         (true, false) => typed_twice(name),
         (true, true) => Err("a private key can't be typed".to_owned()),
     };
-    bytes.and_then(|bytes| secret_stores::value_of_bytes(&bytes, is_key)).map_err(refused)
+    let value = bytes.and_then(|bytes| secret_stores::value_of_bytes(&bytes, is_key)).map_err(refused)?;
+    match is_key.then(|| OwnKey::read(value.expose().as_bytes(), None)) {
+        // The passphrase may change in the next command, so only a plan tries it.
+        None | Some(Ok(_) | Err(UnreadableKey::Encrypted)) => Ok(value),
+        Some(Err(why)) => Err(refused(format!("it {why}")).with_better_help(Some(why.help().to_owned()))),
+    }
 }
 
 fn piped() -> Result<Vec<u8>, String> {

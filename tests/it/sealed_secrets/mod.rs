@@ -104,7 +104,34 @@ fn an_added_operator_opens_the_secrets_until_the_removal() {
     assert!(succeeds(&sandbox, &["secrets"]).contains("replace it: known to bob"));
     succeeds(&sandbox, &["secrets", "set", "key", "--random"]);
     assert!(!succeeds(&sandbox, &["secrets"]).contains("known to"));
+    sandbox.edit("cluster.kdl", values::PREVIOUS, "");
+    assert_eq!(values::set(&sandbox, "key", VALUE.as_bytes()).code, 0);
+    assert!(succeeds(&sandbox, &["secrets"]).contains("known to bob"), "it has the old value again");
     refuses(&sandbox, || sandbox.run("esplan", &["secrets", "remove-operator", "ann"]), &["the only operator"]);
+}
+
+#[test]
+fn a_sealed_copy_of_a_secret_from_a_file_is_named_and_so_is_the_removal_of_the_own_key() {
+    let sandbox = sealed();
+    sandbox.edit("cluster.kdl", "from=\"sealed\"", "\"key.txt\" from=\"file\"");
+    assert!(succeeds(&sandbox, &["secrets"]).contains("the file key.txt; operators can read a sealed copy"));
+    ssh_keygen(&sandbox, "bob", &[]);
+    succeeds(&sandbox, &["secrets", "add-operator", "bob.pub"]);
+    let removal = succeeds(&sandbox, &["secrets", "remove-operator", "ann"]);
+    assert!(
+        removal.contains("key  change it in the file key.txt") && removal.contains("That was your key"),
+        "{removal}"
+    );
+}
+
+#[test]
+fn another_operator_makes_a_saved_plan_stale() {
+    let sandbox = sealed();
+    succeeds(&sandbox, &["--out", "plan.json"]);
+    ssh_keygen(&sandbox, "bob", &[]);
+    succeeds(&sandbox, &["secrets", "add-operator", "bob.pub"]);
+    let did = sandbox.run("esapply", &["plan.json", "--yes"]);
+    assert!(did.code == 5 && did.stderr.contains("cluster.secrets"), "{did:?}");
 }
 
 #[test]

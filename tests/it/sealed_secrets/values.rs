@@ -1,13 +1,14 @@
 //! Values that go into the sealed file, change there, and leave it.
 
-use super::{plans_use, read, refuses, sealed, succeeds, unsealed};
+use super::{SEALED, plans_use, read, refuses, sealed, succeeds, unsealed};
 use crate::saved::{Did, Sandbox, VALUE};
 use std::fs::{self, File};
+use std::process::Stdio;
 
 const SEAL: [&str; 4] = ["secrets", "seal", "--for", ".ssh/id_ed25519.pub"];
-const PREVIOUS: &str = " { previous from=\"sealed\"; }";
+pub(super) const PREVIOUS: &str = " { previous from=\"sealed\"; }";
 
-fn set(sandbox: &Sandbox, name: &str, input: &[u8]) -> Did {
+pub(super) fn set(sandbox: &Sandbox, name: &str, input: &[u8]) -> Did {
     fs::write(sandbox.path("input"), input).expect("written");
     let input = File::open(sandbox.path("input")).expect("the input");
     Did::of(sandbox.command("esplan", &["secrets", "set", name]).stdin(input))
@@ -25,6 +26,39 @@ fn a_second_change_waits_for_the_end_of_the_first() {
     assert!(set(&sandbox, "key", b"second").stdout.contains("has this value already"));
     assert_eq!(set(&sandbox, "key", b"third").code, 0);
     assert!(plans_use(&sandbox, "third"));
+}
+
+#[test]
+fn a_value_of_another_branch_is_copied_into_the_file_that_was_applied() {
+    let sandbox = sealed();
+    let applied = read(&sandbox, SEALED);
+    assert_eq!(set(&sandbox, "key", b"of the branch").code, 0);
+    fs::rename(sandbox.path(SEALED), sandbox.path("other.secrets")).expect("the other side");
+    fs::write(sandbox.path(SEALED), applied).expect("written");
+    let value = succeeds(&sandbox, &["-f", "other.kdl", "secrets", "show", "key"]);
+    assert_eq!(set(&sandbox, "key", value.as_bytes()).code, 0);
+    assert!(plans_use(&sandbox, "of the branch"));
+}
+
+#[test]
+fn commands_at_the_same_time_lose_no_value() {
+    let sandbox = sealed();
+    let names = ["a", "b", "c", "d", "e", "f"];
+    for name in names {
+        sandbox.edit("cluster.kdl", "roles {", &format!("secret \"{name}\" from=\"sealed\"\nroles {{"));
+    }
+    let start = |name| {
+        sandbox
+            .command("esplan", &["secrets", "set", name, "--random"])
+            .stdout(Stdio::null())
+            .stderr(Stdio::null())
+            .spawn()
+    };
+    for command in names.map(start) {
+        assert!(command.and_then(|mut running| running.wait()).expect("it runs").success());
+    }
+    // It refuses a declared secret without a value.
+    succeeds(&sandbox, &["validate"]);
 }
 
 #[test]

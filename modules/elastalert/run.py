@@ -1,7 +1,7 @@
 """Runs ElastAlert as it is, with what it needs and a host has not.
 
-run.py CONFIG INDEX LEVEL          makes the index that it writes to, if need be, then runs the rules
-run.py --fresh CONFIG INDEX AGE    whether it has run its rules in the last AGE seconds, by its own records
+run.py CONFIG INDEX LEVEL          makes the index that it writes to, if need be, waits for the lease, then runs the rules
+run.py --fresh CONFIG INDEX AGE    whether the holder of the lease has run rules in the last AGE seconds, by its own records
 
 Its settings are in run.json, beside CONFIG.
 """
@@ -12,14 +12,16 @@ import sys
 import time
 import types
 from pathlib import Path
+from typing import List, Optional
 
 # Probes do not get the environment of the process, and the folders of configuration and software must stay as they are.
 sys.dont_write_bytecode = True
 
 from http_client import Access, Client, Endpoint  # noqa: E402
+from standby import Standby, view_for_probe  # noqa: E402
 
 SETTINGS = json.loads(Path(__file__).with_name("run.json").read_text(encoding="utf-8"))
-# The launcher writes this record before Python starts. Runs from before that time are those of the previous process.
+# The launcher writes this record before Python starts. A view of the lease from before that time is that of the previous process.
 PROCESS = Path(SETTINGS["process"])
 # The copies of a shard refresh at different times. With a preference, every search goes to the same copy.
 SEARCH = "_search?ignore_unavailable=true&preference=es_cluster"
@@ -80,29 +82,40 @@ def access(config):
     return Access(endpoints, ca, given.get("es_username"), given.get("es_password", given.get("es_bearer")))
 
 
+def last_run(search: Access, index: str, oldest: float, rules: Optional[List[str]] = None) -> Optional[float]:
+    """The time of the last run since `oldest`, of any rule or of one with these names."""
+    query = {"range": {"@timestamp": {"gte": int(oldest * 1000), "format": "epoch_millis"}}}
+    if rules is not None:
+        query = {"bool": {"filter": [query, {"terms": {"rule_name": rules}}]}}
+    request = {"size": 0, "query": query, "aggs": {"last": {"max": {"field": "@timestamp"}}}}
+    # From version 6 on each kind of record has an index of its own.
+    path = f"/{index}_status,{index}/{SEARCH}"
+    body = Client(search, timeout=5).call("POST", path, request, repeatable=True).json()
+    total = body["hits"]["total"]
+    total = total["value"] if isinstance(total, dict) else total
+    return (body.get("aggregations", {}).get("last", {}).get("value") or 0) / 1000 if total else None
+
+
 def fresh(config, index, age):
     try:
-        oldest = max(time.time() - int(age), PROCESS.stat().st_mtime)
+        view, why_none = view_for_probe(PROCESS.stat().st_mtime)
     except FileNotFoundError:
-        print("it does not run")
+        view, why_none = None, "it does not run"
+    if not view or not (view.holder.process or view.is_blocked):
+        print(why_none or "no instance has the lease")
         return 1
-    query = {
-        "size": 0,
-        "query": {"range": {"@timestamp": {"gte": int(oldest * 1000), "format": "epoch_millis"}}},
-        "aggs": {"last": {"max": {"field": "@timestamp"}}},
-    }
+    oldest = max(time.time() - int(age), view.holder.since)
     try:
-        # From version 6 on each kind of record has an index of its own.
-        path = f"/{index}_status,{index}/{SEARCH}"
-        body = Client(access(config), timeout=5).call("POST", path, query, repeatable=True).json()
+        last = last_run(access(config), index, oldest)
     except (OSError, ValueError) as error:
         print(error)
         return 1
-    total = body["hits"]["total"]
-    total = total["value"] if isinstance(total, dict) else total
-    last = (body.get("aggregations", {}).get("last", {}).get("value") or 0) / 1000
-    print(f"rules ran at {time.strftime('%Y-%m-%dT%H:%M:%SZ', time.gmtime(last))}" if total else f"no rule was run in the last {round(time.time() - oldest)} s")
-    return 0 if total else 1
+    where = "by an ElastAlert without a lease; this one waits until that has stopped" if view.is_blocked else f"on {view.holder.host}"
+    if last is None:
+        print(f"no rule was run in the last {round(time.time() - oldest)} s {where}")
+        return 1
+    print(f"rules ran at {time.strftime('%Y-%m-%dT%H:%M:%SZ', time.gmtime(last))} {where}")
+    return 0
 
 
 def run(config, index, level):
@@ -119,6 +132,12 @@ def run(config, index, level):
     sys.argv = ["elastalert", "--config", config, "--es_debug"] if level == "debug" else ["elastalert", "--config", config]
     if level in ("debug", "info"):
         sys.argv.append("--verbose")
+    # A standby proves with this that it could take over. The rules are read again when it does.
+    rules = [rule["name"] for rule in elastalert.ElastAlerter(sys.argv[1:]).rules]
+    search = access(config)
+    standby = Standby(search)
+    standby.wait_for_lease(lambda: last_run(search, index, time.time() - SETTINGS["longest_pause"], rules) is not None)
+    standby.guard(elastalert)
     elastalert.main(sys.argv[1:])
 
 

@@ -111,14 +111,14 @@ fn validate_reports_every_named_refusal_that_needs_no_host_unless_it_is_waived()
 fn validate_reports_a_second_instance_of_a_service_that_may_run_only_once() {
     let cluster = r#"
         cluster "small"
-        versions { opensearch "2.19.4"; elastalert "2.19.0"; }
+        versions { elasticsearch "6.7.0"; elastalert-server "3.0.0-beta.0"; }
         hosts { "node[1-2]" address="127.0.71.[1-2]" transport="local"; }
-        roles { opensearch on="node1"; elastalert on="node[1-2]" { rules "rules/"; } }
+        roles { elasticsearch on="node1"; elastalert-server on="node[1-2]" { rules "rules/"; } }
     "#;
     let folder = folder(cluster);
     fs::create_dir(folder.path().join("rules")).expect("a folder");
     let did = run(folder.path(), "esplan", &["validate"]);
-    assert!(did.code == 1 && did.stderr.contains("elastalert may run only once"), "{did:?}");
+    assert!(did.code == 1 && did.stderr.contains("elastalert-server may run only once"), "{did:?}");
 }
 
 #[test]

@@ -38,7 +38,7 @@ fn folder() -> PathBuf {
 pub(crate) fn hosts_of(module: &str) -> &'static str {
     match module {
         // Only one instance of these may run.
-        "elastalert" | "elastalert-server" => "node1",
+        "elastalert-server" => "node1",
         // They have the ports of Elasticsearch and of Kibana.
         "opensearch" | "opensearch-dashboards" => "node[4-6]",
         _ => "node[1-3]",

@@ -1,5 +1,5 @@
 //! Real `ElastAlert` on a real Elasticsearch: a document that matches causes an alert, a new rule needs no restart, and
-//! there is never a second instance.
+//! a second instance takes over.
 
 use crate::lab::{Lab, until};
 use crate::look::http;
@@ -59,10 +59,10 @@ fn a_document_that_matches_makes_an_alert_and_a_rule_is_taken_up_without_a_resta
     index(&lab, "crash");
     until("the alert of the new rule", Duration::from_mins(1), || said(&lab, "Alert for later"));
     lab.esplan(&["--detailed-exitcode"]).expect(0);
-    // Two instances are refused, and so is a new one beside the old one.
     lab.edit("elastalert on=\"node2\"", "elastalert on=\"node[1-2]\"");
-    let refused = lab.esplan(&[]).expect(7).text();
-    assert!(refused.contains("alert twice (singleton)"), "{refused}");
+    lab.esapply(&[]).expect(0);
+    lab.run("esapply", &["stop", "elastalert@node2", "--yes"]).expect(0);
+    until("a run on node1", Duration::from_mins(1), || lab.esplan(&["status"]).text().contains("Z on node1"));
 }
 
 /// If one probe saw a run and the next one did not, a healthy canary would fail its soak.

@@ -122,6 +122,7 @@ mod shared;
 mod slow;
 mod slow_index;
 mod ssh;
+mod standby;
 mod story;
 mod systemd;
 mod tiers;

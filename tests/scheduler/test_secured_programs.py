@@ -1,6 +1,7 @@
 """The programs of the scheduler, Curator, ElastAlert and its server on a stand-in for a secured search service."""
 
 import json
+import os
 import shutil
 import subprocess
 import sys
@@ -118,10 +119,19 @@ class Programs(unittest.TestCase):
         (software / "yaml.py").write_text("from json import loads as safe_load")
         (self.folder / "run.json").write_text(json.dumps({"software": str(software), "process": "own.proc"}))
         (self.folder / "own.proc").touch()
+        (self.folder / "lease.json").write_text(json.dumps({"view": "view.json"}))
+        for file in ("lease.py", "standby.py"):
+            shutil.copy(MODULES / "elastalert" / file, self.folder)
+        self.see_lease(since=0)
         config = {"es_hosts": [f"127.0.0.1:{service.port}"], "ca_certs": service.own.file}
         config.update(es_username="me", es_password="my password", use_ssl=True)
         (self.folder / "config.yaml").write_text(json.dumps(config))
         return config
+
+    def see_lease(self, since, process="a process", age=0):
+        """Writes the view of ElastAlert's process."""
+        view = [["node2", process, since], False, time.time() - age, "it answers 503" if age else ""]
+        (self.folder / "view.json").write_text(json.dumps(view))
 
     def probe_elastalert(self):
         return self.run_program("elastalert/run.py", "--fresh", "config.yaml", "own", "3600")
@@ -131,7 +141,7 @@ class Programs(unittest.TestCase):
         found = {"hits": {"total": {"value": 1}}, "aggregations": {"last": {"value": 86400000}}}
         service.prepared["/own_status,own/_search"] = found
         config = self.install_elastalert(service)
-        self.assertEqual(self.probe_elastalert(), (0, "rules ran at 1970-01-02T00:00:00Z\n"))
+        self.assertEqual(self.probe_elastalert(), (0, "rules ran at 1970-01-02T00:00:00Z on node2\n"))
         self.assertEqual(list(self.folder.rglob("__pycache__")), [])
         (self.folder / "config.yaml").write_text(json.dumps({**config, "use_ssl": False}))
         said = f"127.0.0.1:{service.port} speaks TLS, and is declared without it\n"
@@ -142,6 +152,7 @@ class Programs(unittest.TestCase):
         self.install_elastalert(service)
         record = self.folder / "own.proc"
         started = record.stat().st_mtime * 1000
+        self.see_lease(since=started / 1000)
 
         def probe_after_run_at(millis):
             def search(_method, _url, body):
@@ -154,6 +165,13 @@ class Programs(unittest.TestCase):
         self.assertEqual(status, 1, said)
         self.assertIn("no rule was run", said)
         self.assertEqual(probe_after_run_at(started + 10)[0], 0)
+        self.see_lease(since=0, process="")
+        self.assertEqual(probe_after_run_at(started + 10), (1, "no instance has the lease\n"))
+        self.see_lease(since=0, age=60)
+        self.assertEqual(probe_after_run_at(started + 10), (1, "it can't use the lease: it answers 503\n"))
+        self.see_lease(since=0)
+        os.utime(self.folder / "view.json", (1, 1))
+        self.assertIn("since its start", probe_after_run_at(started + 10)[1])
         record.unlink()
         self.assertEqual(probe_after_run_at(started + 10), (1, "it does not run\n"))
 

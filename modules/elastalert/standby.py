@@ -1,0 +1,136 @@
+"""Lets ElastAlert run rules only while its process has the lease, and tells the probes what the process sees."""
+
+import contextlib
+import functools
+import json
+import os
+import signal
+import threading
+import time
+from pathlib import Path
+from typing import Any, Callable, Dict, NamedTuple, NoReturn, Optional, Tuple
+
+from http_client import Access, Client
+from lease import VALID, Document, Holder, Lease
+
+FOLDER = Path(__file__).resolve().parent
+# Seconds between two looks of a standby, between two renewals, and for one request.
+PAUSE = 2
+RENEWAL = 5
+TIMEOUT = 5
+
+
+def settings() -> Dict[str, Any]:
+    return dict(json.loads((FOLDER / "lease.json").read_text(encoding="utf-8")))
+
+
+class View(NamedTuple):
+    """What the process has seen at its last good look, and why later looks have failed."""
+
+    holder: Holder = Holder()
+    # An ElastAlert that knows no lease runs the same rules, so no instance takes one.
+    is_blocked: bool = False
+    seen_at: float = 0
+    problem: str = ""
+
+
+def view_for_probe(started: float) -> Tuple[Optional[View], str]:
+    """The view of the process that has `started` at this time; or none, and the reason."""
+    path = Path(settings()["view"])
+    if not path.exists() or path.stat().st_mtime < started:
+        return None, "it has not loaded its rules and looked at the lease since its start"
+    holder, *rest = json.loads(path.read_text(encoding="utf-8"))
+    view = View(Holder(*holder), *rest)
+    if time.time() - view.seen_at > VALID:
+        return None, f"it can't use the lease: {view.problem or f'no answer for {VALID} s'}"
+    return view, ""
+
+
+class Standby:
+    """The part of the process that takes, keeps and releases the lease."""
+
+    def __init__(self, access: Access) -> None:
+        self.settings = settings()
+        document = Document(Client(access, TIMEOUT), self.settings["document"], self.settings["has_sequence_numbers"])
+        self.lease = Lease(document, self.settings["host"], self.settings["is_alone"])
+        self.view = View()
+        self._is_blocked = False
+
+    def wait_for_lease(self, rules_ran_lately: Callable[[], bool]) -> None:
+        """Returns with the lease, which a thread then renews."""
+        signal.signal(signal.SIGINT, lambda *_: os._exit(0))
+
+        def may_be_first() -> bool:
+            self._is_blocked = not follows_process_without_lease() and rules_ran_lately()
+            return not self._is_blocked
+
+        while not self._look(lambda: self.lease.try_to_take(may_be_first)):
+            time.sleep(PAUSE)
+        threading.Thread(target=self._keep_lease, daemon=True).start()
+
+    def guard(self, elastalert: Any) -> None:
+        """Makes ElastAlert's module wait for a valid lease before each rule and alert, and release it at a stop."""
+
+        def guarded(method: Callable[..., Any]) -> Callable[..., Any]:
+            @functools.wraps(method)
+            def with_lease(*arguments: Any, **named: Any) -> Any:
+                while not self.lease.is_valid():
+                    time.sleep(PAUSE)
+                return method(*arguments, **named)
+
+            return with_lease
+
+        for name in ("run_rule", "send_alert"):
+            setattr(elastalert.ElastAlerter, name, guarded(getattr(elastalert.ElastAlerter, name)))
+        elastalert.handle_signal = self._stop
+        signal.signal(signal.SIGINT, self._stop)
+
+    def _stop(self, *_: Any) -> NoReturn:
+        try:
+            self.lease.release()
+        except (OSError, ValueError) as error:
+            say(f"the lease was not released, so a standby waits for its end: {error}")
+        os._exit(0)
+
+    def _keep_lease(self) -> None:
+        while True:
+            time.sleep(RENEWAL)
+            if self._look(self.lease.renew) is False:
+                # Its memory of matches is out of date. The supervisor starts a standby in its place.
+                say("another ElastAlert has taken over, so this one ends")
+                os._exit(1)
+
+    def _look(self, look: Callable[[], bool]) -> Optional[bool]:
+        """The result of one look at the lease; None if it has failed."""
+        self._is_blocked = False
+        try:
+            result: Optional[bool] = look()
+            view = View(self.lease.holder, self._is_blocked, time.time())
+        except (OSError, ValueError) as error:
+            result, view = None, self.view._replace(problem=str(error))
+        self._publish(view)
+        return result
+
+    def _publish(self, view: View) -> None:
+        before, self.view = self.view, view
+        if view.problem and not before.problem:
+            say(f"the lease can't be used: {view.problem}")
+        if view.holder.process and view.holder.process != before.holder.process:
+            say(f"{view.holder.host} has the lease")
+        # A full disk must not end the renewals. The probes report a view that has grown old.
+        with contextlib.suppress(OSError):
+            aside = Path(self.settings["view"] + ".new")
+            aside.write_text(json.dumps(view), encoding="utf-8")
+            aside.replace(self.settings["view"])
+
+
+def say(text: str) -> None:
+    """Writes to the console's log, if the disk allows it."""
+    with contextlib.suppress(OSError):
+        print(text, flush=True)
+
+
+def follows_process_without_lease() -> bool:
+    """Whether this instance ran an earlier release's module before: then the last runs were its own, and have ended."""
+    previous = FOLDER.with_name("previous")
+    return previous.exists() and not (previous / "lease.py").exists()

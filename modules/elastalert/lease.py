@@ -18,7 +18,7 @@ TAKEOVER = 30
 
 
 class Holder(NamedTuple):
-    """`process` is empty after a release. `since` is in seconds since 1970, by the clock that also dates the holder's runs."""
+    """`process` is empty after a release. `since` is Unix time, by the clock that dates the holder's runs."""
 
     host: str = ""
     process: str = ""

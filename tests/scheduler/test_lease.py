@@ -5,8 +5,8 @@ import sys
 import unittest
 from pathlib import Path
 
-MODULES = Path(__file__).resolve().parents[2] / "modules"
-sys.path += [str(MODULES / "elastalert"), str(MODULES / "shared/common/http")]
+sys.path.append(str(Path(__file__).resolve().parents[2] / "modules/elastalert"))
+sys.path.append(str(Path(__file__).resolve().parents[2] / "modules/shared/common/http"))
 
 from http_client import NoAnswer
 from lease import ABSENT, TAKEOVER, VALID, Lease, Record

@@ -210,7 +210,8 @@ fn failure(path: &Path, error: &SealError) -> CliError {
         SealError::Conflict => "each side may have the only copy of a value, so follow \"Merge two branches\" in `esplan manual secrets`".to_owned(),
         SealError::NewerFormat(_) => "update es_cluster".to_owned(),
         SealError::NotAnOperator { .. } => format!(
-            "name your private key: {KEY_VARIABLE}=FILE; or ask an operator to run `esplan secrets add-operator YOUR_KEY.pub`"
+            "name your private key: {KEY_VARIABLE}=FILE; or ask an operator to run `esplan secrets add-operator YOUR_KEY.pub`. \
+             If all their keys are lost: esplan manual lost-secrets"
         ),
         SealError::UnusableKey { .. } => format!("name the file of your private key: {KEY_VARIABLE}=FILE"),
         SealError::LockedKey { .. } => {

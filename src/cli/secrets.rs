@@ -241,8 +241,8 @@ fn without_values(missing: &[(&str, String)]) -> CliError {
         let others: Vec<&str> = missing.iter().skip(LISTED).map(|(name, _)| *name).collect();
         _ = write!(message, "\n  and {}", others.join(", "));
     }
-    let help =
-        "restore the missing secrets from your copy, or correct their `secret` lines; then run the same command again";
+    let help = "restore the missing secrets from your copy, or correct their `secret` lines; then run the same command \
+                again. If they are lost: esplan manual lost-secrets";
     CliError::with_help(message, help)
 }
 

@@ -152,7 +152,23 @@ fn sealed_secrets_are_in_no_file_in_clear_and_still_sign() {
     assert!(!place.names(".").contains("secrets"));
     place.succeeds(&["fmt", "--check"]);
 
-    place.refuses(&["secrets", "set", "ca-key", "--random"], &["is a private key"]);
+    let old_ca = place.read("ca.pem");
+    let replace_ca = ["secrets", "set", "ca-key", "--random"];
+    let refuses_new_ca = |cause: &str| {
+        let before = ["ca.pem", "cluster.secrets"].map(|file| place.read(file));
+        place.refuses(&replace_ca, &[cause]);
+        assert_eq!(["ca.pem", "cluster.secrets"].map(|file| place.read(file)), before);
+    };
+    let twin = "ca \"twin\" certificate=\"./ca.pem\" sign=\"./sign\"\nroles {";
+    place.edit("cluster.kdl", "roles {", twin);
+    refuses_new_ca("the CA `twin` has the same key or file");
+    place.edit("cluster.kdl", twin, "roles {");
+    fs::write(place.0.path().join("ca.pem"), old_ca.repeat(2)).expect("written");
+    refuses_new_ca("has 2 certificates");
+    fs::write(place.0.path().join("ca.pem"), &old_ca).expect("written");
+    // The certificate for a client below shows that the new key belongs to the new file.
+    assert!(place.succeeds(&replace_ca).contains("ca.pem: a new certificate of the CA `internal`"));
+    assert_ne!(place.read("ca.pem"), old_ca);
     place.succeeds(&["secrets", "set", "kafka-admin", "--random"]);
     place.succeeds(&["fmt", "--check"]);
     place.succeeds(&["client", "kafka", "--out", "app"]);

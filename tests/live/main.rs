@@ -65,6 +65,7 @@ mod load;
 mod log_files;
 mod look;
 mod lost;
+mod lost_secrets;
 mod machines;
 mod maintenance;
 mod masters;

@@ -63,7 +63,8 @@ impl EditedDeclarations {
     }
 }
 
-fn replace(path: &Path, text: &str) -> Result<(), CliError> {
+/// Replaces the text of one of the operator's files. A link stays a link.
+pub(super) fn replace(path: &Path, text: &str) -> Result<(), CliError> {
     let written = std::fs::canonicalize(path).and_then(|real| fmt::replace(&real, text));
     written.map_err(|cause| CliError::new(format!("{} can't be written: {cause}", path.display())))
 }

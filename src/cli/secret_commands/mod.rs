@@ -1,5 +1,6 @@
 //! `esplan secrets`: seals the values of secrets for the platform's operators, and changes the values and the operators.
 
+mod authority;
 mod declarations;
 mod list;
 mod operators;
@@ -42,7 +43,7 @@ pub enum SecretsCommand {
         /// The secret.
         #[arg(value_name = "SECRET")]
         name: String,
-        /// Make a random password.
+        /// Make a random password; for the key of a CA, a new CA.
         #[arg(long)]
         random: bool,
     },

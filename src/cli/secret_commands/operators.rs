@@ -86,13 +86,14 @@ fn how_to_replace(secret: &str, cluster: &Cluster, keys: &BTreeSet<String>) -> S
     let Some(spec) = cluster.secrets.get(secret) else {
         return "it is not declared; change it wherever its value is still valid".to_owned();
     };
-    if cluster.authority_with_key(secret).is_some() {
+    let is_sealed = spec.source == SecretSource::Sealed;
+    if cluster.authority_with_key(secret).is_some() && !is_sealed {
         "replace the CA: esplan manual certificates".to_owned()
     } else if keys.contains(secret) {
         "get a new key and certificate: esplan manual own-certificates".to_owned()
     } else if cluster.is_passphrase(secret) {
         "replace it together with its key".to_owned()
-    } else if spec.source == SecretSource::Sealed {
+    } else if is_sealed {
         format!("esplan secrets set {secret} --random")
     } else {
         format!("change it in {}", secret_stores::in_words(&spec.source))

@@ -2,7 +2,7 @@
 
 use super::NEXT;
 use super::declarations::{EditedDeclarations, LineEdit};
-use super::operators;
+use super::{authority, operators};
 use crate::cli::claim::rfc3339;
 use crate::cli::description::{ReadFiles, plain};
 use crate::cli::error::CliError;
@@ -150,6 +150,9 @@ pub(super) fn set(common: &CommonFlags, name: &str, is_random: bool) -> Result<S
         spec.previous == Some(SecretSource::Sealed) && sealed.value(name).is_some_and(|value| value.previous.is_none());
     if before.is_some() && !lacks_previous {
         refuse_unfinished_change(spec)?;
+    }
+    if let Some(ca) = cluster.authority_with_key(name).filter(|_| is_random) {
+        return authority::replace(&loaded, ca, name, &mut stored, sealed);
     }
     let is_key = cluster.authority_with_key(name).is_some() || pki::key_secrets(&loaded).contains(name);
     let is_password = !is_key && !cluster.is_passphrase(name);

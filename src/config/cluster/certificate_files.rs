@@ -38,11 +38,19 @@ pub(super) struct CertificateFiles<'r> {
     /// By path; `None` if it can't be used, which is reported.
     contents: BTreeMap<String, Option<Vec<u8>>>,
     pub(super) paths: CertificatePaths,
+    pub(super) authority_paths: BTreeMap<Name, String>,
 }
 
 impl<'r> CertificateFiles<'r> {
     pub(super) fn new(tree: &'r FileTree, files: &'r dyn Files, cx: &'r Cx) -> Self {
-        Self { tree, files, cx, contents: BTreeMap::new(), paths: CertificatePaths::new() }
+        Self {
+            tree,
+            files,
+            cx,
+            contents: BTreeMap::new(),
+            paths: CertificatePaths::new(),
+            authority_paths: BTreeMap::new(),
+        }
     }
 
     /// The bytes of the files by path, for the digest.
@@ -69,6 +77,7 @@ impl<'r> CertificateFiles<'r> {
     pub(super) fn read_authority(&mut self, authority: &mut Authority) {
         let Spanned { value: text, span } = &mut authority.certificate;
         let (path, cx) = (self.tree.beside(*span, text), self.cx);
+        self.authority_paths.insert(authority.name.value.clone(), path.clone());
         let Some(bytes) = self.bytes(&path, *span) else { return };
         let file = CertificateFile::read(bytes);
         if matches!(Container::of(bytes), Container::Pkcs12(_)) {

@@ -24,7 +24,7 @@ use crate::config::module::search_path::ModuleOrigin;
 use crate::config::read::report::no_module;
 use crate::config::read::{Cx, Node, Spec};
 use crate::diag::{Code, Diag, Sources};
-use crate::primitives::{Digest, ModuleName};
+use crate::primitives::{Digest, ModuleName, Name};
 use indexmap::IndexMap;
 use std::collections::BTreeMap;
 use std::sync::{Arc, LazyLock};
@@ -45,6 +45,8 @@ pub struct Loaded {
     pub file_digest: Digest,
     /// The files of the users' own certificates.
     pub certificate_paths: CertificatePaths,
+    /// The file of each declared CA.
+    pub authority_paths: BTreeMap<Name, String>,
     /// Where each module in use comes from.
     pub module_origins: IndexMap<ModuleName, ModuleOrigin>,
     /// The files of the modules in use, by path.
@@ -157,7 +159,7 @@ pub(crate) fn read_cluster(
     let (external, roles) = roles.into_iter().partition(|role| !role.external.is_empty());
     let cluster =
         Cluster { versions, rollout, hosts: hosts.all, roles, external, secrets, authorities, accepted, ..head? };
-    Some(checked(cluster, file_digest, certificates.paths, &library, all_versions, sources, cx))
+    Some(checked(cluster, file_digest, certificates, &library, all_versions, sources, cx))
 }
 
 /// Reports unknown sections, and missing ones unless their name is misspelt.
@@ -182,7 +184,7 @@ impl Loaded {
 fn checked(
     mut cluster: Cluster,
     file_digest: Digest,
-    certificate_paths: CertificatePaths,
+    certificates: CertificateFiles<'_>,
     library: &Library<'_>,
     all_versions: bool,
     sources: &Sources,
@@ -210,6 +212,7 @@ fn checked(
         cluster,
         modules,
         file_digest,
-        certificate_paths,
+        certificate_paths: certificates.paths,
+        authority_paths: certificates.authority_paths,
     }
 }

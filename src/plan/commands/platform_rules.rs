@@ -98,7 +98,8 @@ fn unprobed_instances(known: &Known<'_>, safety: &mut Safety) {
         let changes = running.restart_generation != facts.declared.restart_generation || facts.switch;
         let help = if changes {
             "this plan changes how it is probed: declare the old way too (`previous` of a secret, both CAs in one \
-             file), or replace it as if it were down: --waive unasked=\"…\""
+             file), or replace it as if it were down: --waive unasked=\"…\". If the old password is lost, read \
+             `esplan manual lost-secrets` first"
         } else {
             "its configuration is up to date, so compare the secret, the certificate and the CA on this machine with \
              those on the host"

@@ -1,8 +1,8 @@
 """A lease in one document of the search service, so that only one ElastAlert of a service runs rules.
 
-Each write names the version that it replaces, so of two writers one fails. The holder counts its lease as valid for VALID
-seconds from before its last write. A standby replaces a version only after it has seen it unchanged for longer than that.
-Each host measures on its own clock, so the clocks need not agree.
+Each write names the version that it replaces, so of two writers one fails. The holder counts its lease as valid for
+VALID seconds from before its last write. A standby replaces a version only after it has seen it unchanged for longer
+than that. Each host measures on its own clock, so the clocks need not agree.
 """
 
 import secrets
@@ -74,7 +74,7 @@ def uptime() -> float:
 
 class Lease:
     """One process's view of the lease. An instance that `is_alone` has no standby that could take over, so it also runs
-    rules while the lease can't be written, as on a full disk."""
+    rules while the lease can't be read or written, as on a full disk."""
 
     def __init__(self, document: Document, host: str, is_alone: bool, clock: Callable[[], float] = uptime) -> None:
         self.document, self.is_alone, self.clock = document, is_alone, clock
@@ -84,6 +84,7 @@ class Lease:
         # The record of another process that this one may replace, and since when it is unchanged.
         self._watched: Optional[Record] = None
         self._watched_since = 0.0
+        self._read_at = clock()
         self._valid_until = 0.0
         self._is_released = False
         self._writing = threading.Lock()
@@ -92,29 +93,37 @@ class Lease:
         """Whether this process, which has taken the lease, may run a rule or send an alert now."""
         return not self._is_released and (self.is_alone or self.clock() < self._valid_until)
 
-    def try_to_take(self, may_be_first: Callable[[], bool]) -> bool:
-        """One look of a standby. `may_be_first` decides if there has never been a lease."""
+    def try_to_take(self, may_follow: Callable[[Holder], bool]) -> bool:
+        """One look of a standby. If the lease is free, `may_follow` gets its last holder and decides."""
         try:
             record = self.document.read()
         except (OSError, ValueError):
             # The holder could not renew it either, so it gets the whole time again.
             self._watched_since = self.clock()
+            if self.clock() - self._read_at >= TAKEOVER and self._goes_on_unwritten():
+                return True
             raise
-        self.holder = record.holder
-        if not self._is_free(record, may_be_first):
+        self.holder, self._read_at = record.holder, self.clock()
+        if not (self._is_free(record) and may_follow(record.holder)):
             return False
         self.own = self.own._replace(since=time.time())
         try:
             return self._write(record)
         except OSError:
-            if not self.is_alone:
-                raise
-            self.holder = self.own
-            return True
+            if self._goes_on_unwritten():
+                return True
+            raise
 
-    def _is_free(self, record: Record, may_be_first: Callable[[], bool]) -> bool:
+    def _goes_on_unwritten(self) -> bool:
+        """An instance alone needs no record. But while its role moves, the old host may still have the lease."""
+        if not self.is_alone or (self.holder.process and self.holder.host != self.own.host):
+            return False
+        self.holder = self.own = self.own._replace(since=time.time())
+        return True
+
+    def _is_free(self, record: Record) -> bool:
         if record == ABSENT and self._watched is None:
-            return may_be_first()
+            return True
         if record != self._watched:
             self._watched, self._watched_since = record, self.clock()
         is_released = record != ABSENT and not record.holder.process
@@ -145,4 +154,4 @@ class Lease:
         with self._writing:
             record = self.document.read()
             if record.holder.process == self.own.process:
-                self.document.replace(record, Holder())
+                self.document.replace(record, self.own._replace(process=""))

@@ -5,26 +5,32 @@ run.py --fresh CONFIG INDEX AGE    whether the holder of the lease has run rules
 
 Its settings are in run.json, beside CONFIG.
 """
+import contextlib
 import importlib.abc
 import importlib.machinery
 import json
+import os
+import signal
 import sys
 import time
 import types
 from pathlib import Path
-from typing import List, Optional
+from typing import Any, List, Optional
 
 # Probes do not get the environment of the process, and the folders of configuration and software must stay as they are.
 sys.dont_write_bytecode = True
 
 from http_client import Access, Client, Endpoint  # noqa: E402
-from standby import Standby, view_for_probe  # noqa: E402
+from standby import MARK, Standby, say, view_for_probe  # noqa: E402
 
 SETTINGS = json.loads(Path(__file__).with_name("run.json").read_text(encoding="utf-8"))
 # The launcher writes this record before Python starts. A view of the lease from before that time is that of the previous process.
 PROCESS = Path(SETTINGS["process"])
 # The copies of a shard refresh at different times. With a preference, every search goes to the same copy.
 SEARCH = "_search?ignore_unavailable=true&preference=es_cluster"
+# Seconds: the longest wait for indices that another instance creates, and the pause before rules are read again.
+INDICES_WITHIN = 30
+RULES_PAUSE = 10
 ABSENT = ("aws_requests_auth", "boto3", "exotel", "jira", "jsonpointer", "pyzabbix", "stomp", "tencentcloud", "twilio", "zabbix_utils")
 
 
@@ -82,15 +88,30 @@ def access(config):
     return Access(endpoints, ca, given.get("es_username"), given.get("es_password", given.get("es_bearer")))
 
 
-def last_run(search: Access, index: str, oldest: float, rules: Optional[List[str]] = None) -> Optional[float]:
-    """The time of the last run since `oldest`, of any rule or of one with these names."""
-    query = {"range": {"@timestamp": {"gte": int(oldest * 1000), "format": "epoch_millis"}}}
-    if rules is not None:
-        query = {"bool": {"filter": [query, {"terms": {"rule_name": rules}}]}}
-    request = {"size": 0, "query": query, "aggs": {"last": {"max": {"field": "@timestamp"}}}}
+def search_runs(search: Access, index: str, request: Any) -> Any:
     # From version 6 on each kind of record has an index of its own.
     path = f"/{index}_status,{index}/{SEARCH}"
-    body = Client(search, timeout=5).call("POST", path, request, repeatable=True).json()
+    return Client(search, timeout=5).call("POST", path, request, repeatable=True).json()
+
+
+def since(oldest: float) -> Any:
+    return {"range": {"@timestamp": {"gte": int(oldest * 1000), "format": "epoch_millis"}}}
+
+
+def ran_without_lease(search: Access, index: str, rules: List[str], after: float) -> bool:
+    """Whether a rule with one of these names has a record of a run that lacks the mark, lately and after this time."""
+    oldest = max(after, time.time() - SETTINGS["longest_pause"])
+    # Of all kinds of records only that of a run has `endtime`.
+    runs = [since(oldest), {"terms": {"rule_name": rules}}, {"exists": {"field": "endtime"}}]
+    request = {"size": 1, "query": {"bool": {"filter": runs, "must_not": {"exists": {"field": MARK}}}}}
+    # An index template may keep the mark from being indexed.
+    return any(MARK not in hit["_source"] for hit in search_runs(search, index, request)["hits"]["hits"])
+
+
+def last_run(search: Access, index: str, oldest: float) -> Optional[float]:
+    """The time of the last run of any rule since `oldest`."""
+    request = {"size": 0, "query": since(oldest), "aggs": {"last": {"max": {"field": "@timestamp"}}}}
+    body = search_runs(search, index, request)
     total = body["hits"]["total"]
     total = total["value"] if isinstance(total, dict) else total
     return (body.get("aggregations", {}).get("last", {}).get("value") or 0) / 1000 if total else None
@@ -118,25 +139,62 @@ def fresh(config, index, age):
     return 0
 
 
+def create_indices(config: str, index: str) -> None:
+    """Instances start together. A write before the creating one has set the mappings would give the fields wrong types."""
+    from elastalert import create_index
+    from elasticsearch.exceptions import RequestError
+
+    sys.argv = ["elastalert-create-index", "--config", config, "--index", index, "--old-index", ""]
+    try:
+        create_index.main()
+    except RequestError as error:
+        if "already_exists" not in str(error):
+            raise
+    client, deadline = Client(access(config), timeout=5), time.monotonic() + INDICES_WITHIN
+    while SETTINGS["has_standby"] and time.monotonic() < deadline:
+        # create_index sets this mapping last.
+        with contextlib.suppress(OSError, ValueError):
+            if "match_body" in str(client.call("GET", f"/{index}_past/_mapping").json()):
+                return
+        time.sleep(1)
+
+
+def rule_names(elastalert: Any) -> List[str]:
+    """ElastAlert skips a rule that it can't load. With none, it would keep the lease and send nothing."""
+    names = [rule["name"] for rule in elastalert.ElastAlerter(sys.argv[1:]).rules]
+    if not names:
+        raise ValueError("it has no rule that can be loaded")
+    return names
+
+
+def wait_for_rules(elastalert: Any) -> List[str]:
+    """A correction of the rules comes without a restart."""
+    while True:
+        try:
+            return rule_names(elastalert)
+        except ValueError as error:
+            say(str(error))
+            time.sleep(RULES_PAUSE)
+
+
 def run(config, index, level):
+    # Until it has the lease, a stop has nothing to finish.
+    signal.signal(signal.SIGINT, lambda *_: os._exit(0))
     prepare()
     if SETTINGS["assumed_version"]:
         import elastalert.util
 
         # It would ask a node, which may say that it is 7.10.2 for the sake of other clients.
         elastalert.util.get_version_from_cluster_info = lambda client: SETTINGS["assumed_version"]
-    from elastalert import create_index, elastalert
+    from elastalert import elastalert
 
-    sys.argv = ["elastalert-create-index", "--config", config, "--index", index, "--old-index", ""]
-    create_index.main()
+    create_indices(config, index)
     sys.argv = ["elastalert", "--config", config, "--es_debug"] if level == "debug" else ["elastalert", "--config", config]
     if level in ("debug", "info"):
         sys.argv.append("--verbose")
-    # A standby proves with this that it could take over. The rules are read again when it does.
-    rules = [rule["name"] for rule in elastalert.ElastAlerter(sys.argv[1:]).rules]
-    search = access(config)
-    standby = Standby(search)
-    standby.wait_for_lease(lambda: last_run(search, index, time.time() - SETTINGS["longest_pause"], rules) is not None)
+    rules, search = wait_for_rules(elastalert), access(config)
+    standby = Standby(search, lambda after: ran_without_lease(search, index, rules, after))
+    standby.wait_for_lease(lambda: rule_names(elastalert))
     standby.guard(elastalert)
     elastalert.main(sys.argv[1:])
 

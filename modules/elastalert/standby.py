@@ -18,6 +18,8 @@ FOLDER = Path(__file__).resolve().parent
 PAUSE = 2
 RENEWAL = 5
 TIMEOUT = 5
+# The field that tells the record of a run under a lease from one of an ElastAlert without a lease.
+MARK = "es_cluster_lease"
 
 
 def settings() -> Dict[str, Any]:
@@ -49,24 +51,28 @@ def view_for_probe(started: float) -> Tuple[Optional[View], str]:
 class Standby:
     """The part of the process that takes, keeps and releases the lease."""
 
-    def __init__(self, access: Access) -> None:
-        self.settings = settings()
+    def __init__(self, access: Access, ran_without_lease: Callable[[float], bool]) -> None:
+        """`ran_without_lease` tells whether such an ElastAlert has run these rules lately, and after a time."""
+        self.settings, self.ran_without_lease = settings(), ran_without_lease
         document = Document(Client(access, TIMEOUT), self.settings["document"], self.settings["has_sequence_numbers"])
         self.lease = Lease(document, self.settings["host"], self.settings["is_alone"])
         self.view = View()
         self._is_blocked = False
 
-    def wait_for_lease(self, rules_ran_lately: Callable[[], bool]) -> None:
-        """Returns with the lease, which a thread then renews."""
-        signal.signal(signal.SIGINT, lambda *_: os._exit(0))
+    def wait_for_lease(self, check_rules: Callable[[], object]) -> None:
+        """Returns with the lease, which a thread then renews. `check_rules` raises ValueError if it could run none."""
 
-        def may_be_first() -> bool:
-            self._is_blocked = not follows_process_without_lease() and rules_ran_lately()
+        def may_follow(last: Holder) -> bool:
+            were_own_runs = not last.since and follows_process_without_lease()
+            self._is_blocked = not were_own_runs and self.ran_without_lease(last.since)
+            if not self._is_blocked:
+                check_rules()
             return not self._is_blocked
 
-        while not self._look(lambda: self.lease.try_to_take(may_be_first)):
+        while not self._look(lambda: self.lease.try_to_take(may_follow)):
             time.sleep(PAUSE)
-        threading.Thread(target=self._keep_lease, daemon=True).start()
+        for watch in (self._keep_lease, self._yield_to_process_without_lease):
+            threading.Thread(target=watch, daemon=True).start()
 
     def guard(self, elastalert: Any) -> None:
         """Makes ElastAlert's module wait for a valid lease before each rule and alert, and release it at a stop."""
@@ -80,17 +86,26 @@ class Standby:
 
             return with_lease
 
-        for name in ("run_rule", "send_alert"):
+        def write_with_mark(alerter: Any, kind: str, body: Dict[str, Any], *arguments: Any, **named: Any) -> Any:
+            marked = {**body, MARK: True} if kind == "elastalert_status" else body
+            return write(alerter, kind, marked, *arguments, **named)
+
+        # send_pending_alerts deletes aggregated matches from the index before it sends them.
+        for name in ("run_rule", "send_alert", "send_pending_alerts"):
             setattr(elastalert.ElastAlerter, name, guarded(getattr(elastalert.ElastAlerter, name)))
+        write, elastalert.ElastAlerter.writeback = elastalert.ElastAlerter.writeback, write_with_mark
         elastalert.handle_signal = self._stop
         signal.signal(signal.SIGINT, self._stop)
 
     def _stop(self, *_: Any) -> NoReturn:
+        self._release_and_exit(0)
+
+    def _release_and_exit(self, status: int) -> NoReturn:
         try:
             self.lease.release()
         except (OSError, ValueError) as error:
             say(f"the lease was not released, so a standby waits for its end: {error}")
-        os._exit(0)
+        os._exit(status)
 
     def _keep_lease(self) -> None:
         while True:
@@ -99,6 +114,15 @@ class Standby:
                 # Its memory of matches is out of date. The supervisor starts a standby in its place.
                 say("another ElastAlert has taken over, so this one ends")
                 os._exit(1)
+
+    def _yield_to_process_without_lease(self) -> None:
+        """Such a process starts when an instance is rolled back to the module of an earlier release."""
+        while True:
+            time.sleep(VALID)
+            with contextlib.suppress(OSError, ValueError):
+                if self.ran_without_lease(self.lease.own.since):
+                    say("an ElastAlert without a lease runs the same rules, so this one ends")
+                    self._release_and_exit(1)
 
     def _look(self, look: Callable[[], bool]) -> Optional[bool]:
         """The result of one look at the lease; None if it has failed."""

@@ -40,10 +40,15 @@ impl Terminal {
     }
 
     /// Prints data. A closed pipe is no error.
-    #[expect(clippy::unused_self, reason = "only functions that get a terminal may print")]
     pub(crate) fn print(&self, text: &str) {
+        let _ = self.try_print(text);
+    }
+
+    /// Prints data that must arrive whole.
+    #[expect(clippy::unused_self, reason = "only functions that get a terminal may print")]
+    pub(crate) fn try_print(&self, text: &str) -> std::io::Result<()> {
         let mut out = std::io::stdout().lock();
-        let _ = out.write_all(text.as_bytes()).and_then(|()| out.flush());
+        out.write_all(text.as_bytes()).and_then(|()| out.flush())
     }
 
     /// Prints a message to standard error.

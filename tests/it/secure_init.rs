@@ -186,8 +186,13 @@ fn sealed_secrets_are_in_no_file_in_clear_and_still_sign() {
     let warnings = || place.esplan(&[]).stderr;
     assert!(set_ca_key("echo oops").contains("it holds no private key"));
     assert!(!warnings().contains("can't sign"));
-    assert!(set_ca_key("openssl genpkey -algorithm ed25519").contains("has a new value"));
+    assert!(set_ca_key("openssl genpkey -algorithm ed25519").contains("can't sign with this key"));
+    assert!(!warnings().contains("can't sign"));
+    let own_ca = "openssl req -x509 -newkey ed25519 -nodes -subj /CN=own -keyout own.key -out ca.pem 2>&1";
+    place.output_of("sh", &["-c", own_ca]);
     assert!(warnings().contains("the CA `internal` can't sign"), "{}", warnings());
+    assert!(set_ca_key("cat own.key").contains("has a new value"));
+    assert!(!warnings().contains("can't sign"));
 }
 
 #[test]

@@ -43,10 +43,12 @@ fn declare_all_as_sealed(lab: &Lab) {
 /// Runs the page's blocks of commands in their order, and returns what they print.
 fn follow_the_page(lab: &Lab) -> String {
     let machines = lab.machines.as_ref().expect("machines");
+    // The one broker restarts for the new CA.
+    let waivers = "--waive quorum-outage=test --waive kafka.only-copy=test";
     let setting = format!(
         r#"ssh() {{ command ssh -F '{}' "$@"; }}
            esplan() {{ '{}' "$@"; }}
-           esapply() {{ '{}' "$@" --yes; }}"#,
+           esapply() {{ '{}' "$@" --yes {waivers}; }}"#,
         machines.folder.join("ssh_config").display(),
         env!("CARGO_BIN_EXE_esplan"),
         env!("CARGO_BIN_EXE_esapply"),

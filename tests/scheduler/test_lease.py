@@ -51,7 +51,7 @@ class Leases(unittest.TestCase):
 
     @staticmethod
     def takes(lease):
-        return lease.try_to_take(lambda: True)
+        return lease.try_to_take(lambda last: True)
 
     def test_a_silent_holder_pauses_before_a_standby_takes_over_and_then_ends(self):
         holder, standby = self.holder_and_standby()
@@ -83,8 +83,29 @@ class Leases(unittest.TestCase):
         self.assertTrue(holder.renew() and holder.is_valid())
 
     def test_no_first_lease_is_taken_beside_an_elastalert_without_one(self):
-        self.assertFalse(self.process("node1").try_to_take(lambda: False))
+        self.assertFalse(self.process("node1").try_to_take(lambda last: False))
         self.assertEqual(self.document.record, ABSENT)
+
+    def test_a_released_lease_tells_since_when_its_holder_ran_and_can_be_declined(self):
+        holder, standby = self.holder_and_standby()
+        holder.release()
+        self.assertFalse(standby.try_to_take(lambda last: last.since != holder.own.since))
+
+    def test_only_an_instance_alone_runs_after_a_while_without_a_readable_lease(self):
+        self.document.fault = "down"
+        alone, standby = self.process("node1", is_alone=True), self.process("node2")
+        self.assertRaises(NoAnswer, self.takes, alone)
+        self.now += TAKEOVER
+        self.assertRaises(NoAnswer, self.takes, standby)
+        self.assertTrue(self.takes(alone) and alone.is_valid())
+
+    def test_a_moved_instance_does_not_run_beside_the_old_one_on_a_full_disk(self):
+        old, new = self.process("node1", is_alone=True), self.process("node2", is_alone=True)
+        self.assertTrue(self.takes(old))
+        self.assertFalse(self.takes(new))
+        self.document.fault = "read-only"
+        self.now += TAKEOVER
+        self.assertRaises(NoAnswer, self.takes, new)
 
     def test_only_an_instance_alone_runs_on_a_full_disk(self):
         self.holder_and_standby()[0].release()

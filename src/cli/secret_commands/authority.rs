@@ -1,4 +1,4 @@
-//! Replaces a CA whose key is sealed by a new one.
+//! Changes the sealed key of a CA.
 
 use super::{NEXT, declarations};
 use crate::certificates::Certificate;
@@ -7,7 +7,7 @@ use crate::cli::error::CliError;
 use crate::cli::sealed_file::StoredSecrets;
 use crate::config::Loaded;
 use crate::model::{Authority, Hidden};
-use crate::pki;
+use crate::pki::{self, OwnKey, SigningKey};
 use crate::sealed::SealedSecrets;
 use std::path::Path;
 use std::time::SystemTime;
@@ -44,6 +44,20 @@ pub(super) fn replace(
         stored.path.display(),
         authority.name
     ))
+}
+
+/// Refuses a key that the CA can't sign with, since it would take the place of the one that works. An encrypted key is left
+/// to the next plan, because its passphrase may change with the next command.
+pub(super) fn refuse_foreign_key(authority: &Authority, secret: &str, value: &Hidden) -> Result<(), CliError> {
+    let Ok(key) = OwnKey::read(value.expose().as_bytes(), None) else { return Ok(()) };
+    SigningKey::new(&authority.certificate, &key.pem()).map(drop).map_err(|why| {
+        CliError::with_help(
+            format!("the CA `{}` can't sign with this key: {why}; nothing was written", authority.name),
+            format!(
+                "first write the key's certificate into the CA's file; or make a new CA: esplan secrets set {secret} --random"
+            ),
+        )
+    })
 }
 
 /// The path of the CA's file, or why a new certificate must not take its place.

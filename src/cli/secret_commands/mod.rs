@@ -79,11 +79,22 @@ pub(crate) async fn secrets(common: &CommonFlags, flags: &SecretsFlags, terminal
         None => list::list(common)?,
         Some(SecretsCommand::Seal { names, keys }) => values::seal(common, names, keys).await? + NEXT,
         Some(SecretsCommand::Set { name, random }) => values::set(common, name, *random)?,
-        Some(SecretsCommand::Show { name }) => values::show(common, name)?,
+        Some(SecretsCommand::Show { name }) => return show(common, name, terminal),
         Some(SecretsCommand::Remove { name }) => values::remove(common, name)? + NEXT,
         Some(SecretsCommand::AddOperator { key }) => operators::add(common, key)? + NEXT,
         Some(SecretsCommand::RemoveOperator { name }) => operators::remove(common, name)?,
     };
     terminal.print(&report);
+    Ok(Exit::Done)
+}
+
+/// The output may become the only other copy of a key, so a failed write is an error.
+fn show(common: &CommonFlags, name: &str, terminal: &Terminal) -> Result<Exit, CliError> {
+    terminal.try_print(&values::show(common, name)?).map_err(|cause| {
+        CliError::with_help(
+            format!("the value of \"{name}\" was not written whole: {cause}"),
+            "check the file or the program that gets it, and run the same command again",
+        )
+    })?;
     Ok(Exit::Done)
 }

@@ -166,6 +166,9 @@ pub(super) fn set(common: &CommonFlags, name: &str, is_random: bool) -> Result<S
     if before.as_ref() == Some(&value) {
         return Ok(format!("{name} has this value already; nothing was written\n"));
     }
+    if let Some(ca) = cluster.authority_with_key(name) {
+        authority::refuse_foreign_key(ca, name, &value)?;
+    }
     sealed.set(name, value, &rfc3339(SystemTime::now()));
 
     let mut report = format!("{}: {name} has a new value\n", stored.path.display());

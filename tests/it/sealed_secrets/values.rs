@@ -62,6 +62,13 @@ fn commands_at_the_same_time_lose_no_value() {
 }
 
 #[test]
+fn a_value_that_does_not_reach_its_file_is_an_error() {
+    let full = File::create("/dev/full").expect("a device without room");
+    let did = Did::of(sealed().command("esplan", &["secrets", "show", "key"]).stdout(full));
+    assert!(did.code == 1 && did.stderr.contains("was not written whole"), "{did:?}");
+}
+
+#[test]
 fn a_first_value_has_no_previous_one_and_can_be_removed() {
     let sandbox = sealed();
     let line = "secret \"new\" from=\"sealed\"\n";

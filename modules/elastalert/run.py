@@ -151,10 +151,9 @@ def create_indices(config: str, index: str) -> None:
         if "already_exists" not in str(error):
             raise
     client, deadline = Client(access(config), timeout=5), time.monotonic() + INDICES_WITHIN
-    while SETTINGS["has_standby"] and time.monotonic() < deadline:
-        # create_index sets this mapping last.
+    while SETTINGS["last_mapping"] and time.monotonic() < deadline:
         with contextlib.suppress(OSError, ValueError):
-            if "match_body" in str(client.call("GET", f"/{index}_past/_mapping").json()):
+            if "match_body" in str(client.call("GET", SETTINGS["last_mapping"]).json()):
                 return
         time.sleep(1)
 

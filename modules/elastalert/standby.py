@@ -63,8 +63,12 @@ class Standby:
         """Returns with the lease, which a thread then renews. `check_rules` raises ValueError if it could run none."""
 
         def may_follow(last: Holder) -> bool:
-            were_own_runs = not last.since and follows_process_without_lease()
-            self._is_blocked = not were_own_runs and self.ran_without_lease(last.since)
+            try:
+                self._is_blocked = self.ran_without_lease(max(last.since, end_of_own_runs_without_lease()))
+            except (OSError, ValueError):
+                # Only beside a first lease is such an ElastAlert likely. The holder looks for it again.
+                if not (last.since or self.lease.is_alone):
+                    raise
             if not self._is_blocked:
                 check_rules()
             return not self._is_blocked
@@ -154,7 +158,7 @@ def say(text: str) -> None:
         print(text, flush=True)
 
 
-def follows_process_without_lease() -> bool:
-    """Whether this instance ran an earlier release's module before: then the last runs were its own, and have ended."""
+def end_of_own_runs_without_lease() -> float:
+    """When this instance was switched from the module of an earlier release; 0 if its previous one had a lease."""
     previous = FOLDER.with_name("previous")
-    return previous.exists() and not (previous / "lease.py").exists()
+    return previous.lstat().st_mtime if previous.exists() and not (previous / "lease.py").exists() else 0

@@ -159,7 +159,8 @@ fn sealed_secrets_are_in_no_file_in_clear_and_still_sign() {
         place.refuses(&replace_ca, &[cause]);
         assert_eq!(["ca.pem", "cluster.secrets"].map(|file| place.read(file)), before);
     };
-    let twin = "ca \"twin\" certificate=\"./ca.pem\" sign=\"./sign\"\nroles {";
+    std::os::unix::fs::symlink("ca.pem", place.0.path().join("link.pem")).expect("a link");
+    let twin = "ca \"twin\" certificate=\"link.pem\" sign=\"./sign\"\nroles {";
     place.edit("cluster.kdl", "roles {", twin);
     refuses_new_ca("the CA `twin` has the same key or file");
     place.edit("cluster.kdl", twin, "roles {");
@@ -188,6 +189,7 @@ fn sealed_secrets_are_in_no_file_in_clear_and_still_sign() {
     assert!(!warnings().contains("can't sign"));
     assert!(set_ca_key("openssl genpkey -algorithm ed25519").contains("can't sign with this key"));
     assert!(!warnings().contains("can't sign"));
+    assert!(set_ca_key("openssl genpkey -algorithm ed25519 -aes256 -pass pass:unknown").contains("no `passphrase`"));
     let own_ca = "openssl req -x509 -newkey ed25519 -nodes -subj /CN=own -keyout own.key -out ca.pem 2>&1";
     place.output_of("sh", &["-c", own_ca]);
     assert!(warnings().contains("the CA `internal` can't sign"), "{}", warnings());

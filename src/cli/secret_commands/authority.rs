@@ -6,7 +6,7 @@ use crate::cli::claim::rfc3339;
 use crate::cli::error::CliError;
 use crate::cli::sealed_file::StoredSecrets;
 use crate::config::Loaded;
-use crate::model::{Authority, Hidden};
+use crate::model::{Authority, Hidden, SecretSpec};
 use crate::pki::{self, OwnKey, SigningKey};
 use crate::sealed::SealedSecrets;
 use std::path::Path;
@@ -46,11 +46,16 @@ pub(super) fn replace(
     ))
 }
 
-/// Refuses a key that the CA can't sign with, since it would take the place of the one that works. An encrypted key is left
-/// to the next plan, because its passphrase may change with the next command.
-pub(super) fn refuse_foreign_key(authority: &Authority, secret: &str, value: &Hidden) -> Result<(), CliError> {
-    let Ok(key) = OwnKey::read(value.expose().as_bytes(), None) else { return Ok(()) };
-    SigningKey::new(&authority.certificate, &key.pem()).map(drop).map_err(|why| {
+/// Refuses a key that the CA can't sign with, since it would take the place of the one that works. A key with a declared
+/// passphrase is left to the next plan, because that may change with the next command.
+pub(super) fn refuse_foreign_key(authority: &Authority, spec: &SecretSpec, value: &Hidden) -> Result<(), CliError> {
+    let secret = &spec.name;
+    let signs = match OwnKey::read(value.expose().as_bytes(), None) {
+        Ok(key) => SigningKey::new(&authority.certificate, &key.pem()).map(drop).map_err(|why| why.to_string()),
+        Err(_) if spec.passphrase.is_some() => Ok(()),
+        Err(_) => Err(format!("it is encrypted, and secret \"{secret}\" has no `passphrase`")),
+    };
+    signs.map_err(|why| {
         CliError::with_help(
             format!("the CA `{}` can't sign with this key: {why}; nothing was written", authority.name),
             format!(
@@ -69,16 +74,18 @@ fn replaceable_file<'a>(loaded: &'a Loaded, authority: &Authority, secret: &str)
         [_] => return Err(format!("another CA has signed {path}")),
         several => return Err(format!("{path} has {} certificates, and the others would be lost", several.len())),
     }
+    let real_path = |path: &str| std::fs::canonicalize(path).unwrap_or_else(|_| path.into());
+    let is_same_file = |other: &str| real_path(other) == real_path(path);
     let shares_key_or_file = |other: &&Authority| {
         other.key().is_some_and(|key| key.as_str() == secret)
-            || loaded.authority_paths.get(&other.name.value) == Some(path)
+            || loaded.authority_paths.get(&other.name.value).is_some_and(|file| is_same_file(file))
     };
     let mut others = loaded.cluster.authorities.values().filter(|other| other.name.value != authority.name.value);
     if let Some(other) = others.find(shares_key_or_file) {
         return Err(format!("the CA `{}` has the same key or file", other.name));
     }
     // Such a role would trust the new CA alone, while the service still has certificates of the old one.
-    if let Some((place, _)) = loaded.certificate_paths.iter().find(|(_, named)| named.value == *path) {
+    if let Some((place, _)) = loaded.certificate_paths.iter().find(|(_, named)| is_same_file(&named.value)) {
         return Err(format!("the role {} also names {path}", place.role));
     }
     Ok(path)

@@ -167,7 +167,7 @@ pub(super) fn set(common: &CommonFlags, name: &str, is_random: bool) -> Result<S
         return Ok(format!("{name} has this value already; nothing was written\n"));
     }
     if let Some(ca) = cluster.authority_with_key(name) {
-        authority::refuse_foreign_key(ca, name, &value)?;
+        authority::refuse_foreign_key(ca, spec, &value)?;
     }
     sealed.set(name, value, &rfc3339(SystemTime::now()));
 

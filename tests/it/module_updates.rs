@@ -13,8 +13,11 @@ use std::collections::BTreeSet;
 
 /// The files that have been mended since the release in a way that needs a restart, with their modules. The launchers of all
 /// modules have changed, too: they rotate logs.
-const RESTARTED_FOR: [&str; 13] = [
+const RESTARTED_FOR: [&str; 16] = [
     "alertmanager: start.sh",
+    "elastalert: lease.json",
+    "elastalert: lease.py",
+    "elastalert: standby.py",
     "elasticsearch: jvm.options",
     "elasticsearch: log4j2.properties",
     "instance-exporter: certificates.py",

@@ -66,8 +66,9 @@ class Standby:
             try:
                 self._is_blocked = self.ran_without_lease(max(last.since, end_of_own_runs_without_lease()))
             except (OSError, ValueError):
-                # Only beside a first lease is such an ElastAlert likely. The holder looks for it again.
-                if not (last.since or self.lease.is_alone):
+                # Such an ElastAlert is likely if the last look has seen one, or before the first lease of several
+                # instances. Otherwise alerts go first, and the holder looks again.
+                if self.view.is_blocked or not (last.since or self.lease.is_alone):
                     raise
             if not self._is_blocked:
                 check_rules()

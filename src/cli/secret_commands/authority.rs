@@ -50,12 +50,19 @@ pub(super) fn replace(
 /// passphrase is left to the next plan, because that may change with the next command.
 pub(super) fn refuse_foreign_key(authority: &Authority, spec: &SecretSpec, value: &Hidden) -> Result<(), CliError> {
     let secret = &spec.name;
-    let signs = match OwnKey::read(value.expose().as_bytes(), None) {
-        Ok(key) => SigningKey::new(&authority.certificate, &key.pem()).map(drop).map_err(|why| why.to_string()),
-        Err(_) if spec.passphrase.is_some() => Ok(()),
-        Err(_) => Err(format!("it is encrypted, and secret \"{secret}\" has no `passphrase`")),
+    let key = match OwnKey::read(value.expose().as_bytes(), None) {
+        Ok(key) => key,
+        Err(_) if spec.passphrase.is_some() => return Ok(()),
+        Err(_) => {
+            return Err(CliError::with_help(
+                format!("the key is encrypted, and secret \"{secret}\" has no `passphrase`; nothing was written"),
+                format!(
+                    "add passphrase=\"SECRET\" to its line; or decrypt it: openssl pkey -in FILE | esplan secrets set {secret}"
+                ),
+            ));
+        }
     };
-    signs.map_err(|why| {
+    SigningKey::new(&authority.certificate, &key.pem()).map(drop).map_err(|why| {
         CliError::with_help(
             format!("the CA `{}` can't sign with this key: {why}; nothing was written", authority.name),
             format!(

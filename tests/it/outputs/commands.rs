@@ -22,7 +22,7 @@ fn all_missing_secrets_are_named_at_once() {
     for name in ["kafka-broker", "kafka-admin", "opensearch-es-cluster", "opensearch-admin"] {
         assert!(did.stderr.contains(&format!("secrets/{name}: no such file")), "{did:?}");
     }
-    assert!(did.stderr.lines().count() <= 15 && did.stderr.ends_with("run the same command again\n"), "{did:?}");
+    assert!(did.stderr.lines().count() <= 15 && did.stderr.ends_with("esplan manual lost-secrets\n"), "{did:?}");
 }
 
 #[test]

@@ -4,7 +4,7 @@ use crate::config::{Files, KnownModules, Loaded};
 use crate::desired::{self, Platform};
 use crate::diag::{Code, Diag, Diagnostics};
 use crate::lock::{Lock, made_up_lock};
-use crate::model::{Contents, Digest, ModuleCase, ModuleName, Secret};
+use crate::model::{Contents, Digest, ModuleCase, ModuleName, Secret, SecretSpec};
 use std::sync::Arc;
 
 /// The name of a case's `cluster.kdl` in reports.
@@ -94,10 +94,20 @@ fn lock_of(case: &CaseDeclaration<'_>, module: &ModuleName, loaded: &Loaded) -> 
     Ok(lock)
 }
 
+/// A secret by its name. With `previous` it has a new value, and the previous one is the one that it would have without.
+fn without_values(spec: &SecretSpec) -> Vec<(String, Secret)> {
+    let name = spec.name.value.clone();
+    let usual = Secret::unknown(Digest::of(name.as_bytes()));
+    if spec.previous.is_none() {
+        return vec![(name, usual)];
+    }
+    let new = Secret::unknown(Digest::of_parts([b"new", name.as_bytes()]));
+    vec![(Secret::name_of_previous(&name), usual), (name, new)]
+}
+
 /// Renders a declaration without the values of its secrets. Software that `known` does not have is made up.
 pub fn expand_alone(loaded: &Loaded, known: &Lock) -> (Option<Platform>, Diagnostics) {
-    let without_value = |name: &String| (name.clone(), Secret::unknown(Digest::of(name.as_bytes())));
-    let secrets = loaded.cluster.secrets.keys().map(without_value).collect();
+    let secrets = loaded.cluster.secrets.values().flat_map(without_values).collect();
     let mut lock = made_up_lock(&loaded.cluster);
     lock.artifacts.extend(known.artifacts.clone());
     desired::expand_for_checks(loaded, &lock, &secrets)

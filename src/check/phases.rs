@@ -39,7 +39,8 @@ pub(super) fn judge(reading: &Reading<'_>, violations: &mut Vec<Violation>) {
             continue;
         };
         let phase_step = PhaseStep { number, step, service, round: at };
-        if at > 0 {
+        // The order of a CA's phases has a check of its own.
+        if at > 0 && round.phases.contains_key(service) {
             judge_begin(reading, &phase_step, &changing_steps, violations);
         }
         judge_generations(reading, step, round, violations);

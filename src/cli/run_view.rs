@@ -40,8 +40,9 @@ impl RunView<'_> {
         // Without the plan a refusal would have no reason.
         let silent = self.flags.quiet && self.flags.yes && self.plan.outcome() != Outcome::Refused;
         if silent {
-            // No later plan repeats this warning.
-            for warning in self.plan.warnings.iter().filter(|one| one.name.as_str() == Warning::UNDECLARED_HOST) {
+            // No later plan repeats the first two, and after the last one a leaked password still works.
+            let important = [Warning::UNDECLARED_HOST, Warning::KNOWN_SECRETS, Warning::OLD_LOGINS];
+            for warning in self.plan.warnings.iter().filter(|one| important.contains(&one.name.as_str())) {
                 self.terminal.complain(&format!("warning: {} ({})\n", visible(&warning.message), warning.name));
             }
         }

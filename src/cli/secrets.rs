@@ -65,7 +65,11 @@ pub(super) async fn read(
                 missing.push((name.as_str(), why));
                 continue;
             }
-            (_, Some(path)) if is_used => Secret::unknown(secrets.mark_in_snapshot(name, path)?),
+            (_, Some(path)) if is_used => {
+                let mark = secrets.mark_in_snapshot(name, path)?;
+                secrets.add_previous_of_snapshot(spec);
+                Secret::unknown(mark)
+            }
             _ => continue,
         };
         secrets.values.insert(name.clone(), secret);
@@ -153,6 +157,15 @@ impl DeclaredSecrets {
         let names = unread.filter(|name| recorded.marks.contains_key(*name)).collect::<Vec<_>>().join(", ");
         if !names.is_empty() {
             self.warnings.push(format!("with --observed {reason}, so these secrets count as unchanged: {names}"));
+        }
+    }
+
+    /// Adds the previous value of a secret, if a module had it when the snapshot was taken.
+    fn add_previous_of_snapshot(&mut self, spec: &SecretSpec) {
+        let name = Secret::name_of_previous(spec.name.as_str());
+        let recorded = self.recorded.as_ref().filter(|_| spec.previous.is_some());
+        if let Some(mark) = recorded.and_then(|recorded| recorded.marks.get(&name)) {
+            self.values.insert(name, Secret::unknown(*mark));
         }
     }
 

@@ -53,6 +53,8 @@ pub(super) struct Provisions {
     pub(super) keys: BTreeMap<String, bool>,
     /// The secret that passwords are derived from, if it makes accounts.
     pub(super) logins_from: Option<SecretRef>,
+    /// Whether it keeps the earlier accounts of clients until these have changed.
+    pub(super) waits_for_clients: bool,
 }
 
 impl Exporter {
@@ -87,7 +89,8 @@ impl Exporter {
     /// What its service makes for clients.
     pub(super) fn provisions(&self, mistakes: &mut Diagnostics) -> Provisions {
         let mut renderer = Renderer::new(&self.context, None, self.name.clone(), mistakes);
-        let mut provisions = Provisions::default();
+        let waits_for_clients = self.module.settled.iter().any(|rule| rule.after_clients);
+        let mut provisions = Provisions { waits_for_clients, ..Provisions::default() };
         for provision in &self.module.provides {
             let applies = renderer.holds(provision.when.as_ref()) == Some(true);
             for key in &provision.keys {

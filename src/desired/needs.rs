@@ -1,4 +1,5 @@
-//! What clients need of the services that they use: `service.needs` for the servers, and the logins for the clients.
+//! What clients need of the services that they use: `service.needs` for the servers, and the logins for the clients. The
+//! previous values of secrets reach templates in the same way as logins.
 
 use super::draft::InstanceDraft;
 use super::exports::{Account, Provisions};
@@ -78,7 +79,23 @@ impl NeedsCollector<'_> {
                 accounts.extend(Name::new(&login.name.replace('_', "-")).ok().map(|name| (name, value)));
             }
         }
+        for previous in &client.module.previous_secrets {
+            let value = self.previous_value(client, &previous.param).map_or(Value::Null, Value::Secret);
+            names.insert(previous.name.clone(), json!(value));
+            accounts.extend(Name::new(&previous.name.replace('_', "-")).ok().map(|name| (name, value)));
+        }
         self.needs.of_roles.insert(client.common.number, UsedNames { context: Context::new(&names.into()), accounts });
+    }
+
+    /// Makes the previous value of a parameter's secret a secret of its own, so that files can have it.
+    fn previous_value(&mut self, instance: &InstanceDraft<'_>, param: &Name) -> Option<SecretRef> {
+        let Value::Secret(current) = instance.common.params.get(param)? else { return None };
+        let name = Secret::name_of_previous(&current.0);
+        if !self.secrets.contains_key(&name) {
+            let previous = self.secrets.get(&current.0)?.as_previous(self.cluster, &current.0)?;
+            self.secrets.insert(name.clone(), previous);
+        }
+        Some(SecretRef(name))
     }
 
     fn add_row(
@@ -104,8 +121,8 @@ impl NeedsCollector<'_> {
         }
     }
 
-    /// The login that follows from the service's secret, and then the one from its previous value. Their users differ, so
-    /// both accounts can exist while the clients change.
+    /// The login that follows from the service's secret. Another value gives another user, so both accounts can exist while
+    /// the clients change. A service that would delete the old account at once also gets the login of the previous value.
     fn derived_logins(
         &mut self,
         client: &InstanceDraft<'_>,
@@ -118,13 +135,15 @@ impl NeedsCollector<'_> {
             return Vec::new();
         };
         self.secrets.entry(source.0.clone()).and_modify(Secret::use_as_source);
-        let previous = current.previous().map(|value| Secret::new(self.cluster, &source.0, value.expose()));
-        let previous = previous.filter(|previous| previous.mark() != current.mark());
+        let deletes_at_once = provisions.is_some_and(|provisions| !provisions.waits_for_clients);
+        let previous = deletes_at_once.then(|| current.as_previous(self.cluster, &source.0)).flatten();
         let role = &client.id.role;
         let mut derive = |secret: Secret, name: String| {
             let digits: String = secret.mark().to_string().chars().take(DIGITS).collect();
             let user = format!("{role}-{digits}");
-            self.secrets.entry(name.clone()).or_insert_with(|| secret.derived(&format!("{user} at {service}")));
+            self.secrets
+                .entry(name.clone())
+                .or_insert_with(|| secret.derived(&source.0, &format!("{user} at {service}")));
             Account { user: Some(user), secret: SecretRef(name) }
         };
         let mut logins = vec![derive(current, format!("{role} at {service}"))];

@@ -128,7 +128,9 @@ impl Neighbours {
         let mut collector = NeedsCollector { cluster: cluster.name.as_str(), providers, secrets, needs };
         let mut contexts = ServiceContexts::new(cluster, &self);
         let mut seen = BTreeSet::new();
-        let clients = drafts.values().filter(|draft| !draft.module.needs.is_empty() || !draft.module.logins.is_empty());
+        let clients = drafts.values().filter(|InstanceDraft { module, .. }| {
+            !module.needs.is_empty() || !module.logins.is_empty() || !module.previous_secrets.is_empty()
+        });
         for client in clients.filter(|client| seen.insert(client.common.number)) {
             // A service that it lacks is reported when the role is rendered.
             if let Some(names) = contexts.of(client, &mut Diagnostics::new()) {

@@ -66,7 +66,8 @@ impl<'a> UpgradePhase<'a> {
 
 /// Renders a service in a phase of a change.
 pub trait PhaseRenderer: fmt::Debug + Send + Sync {
-    /// The service's instances after a phase that is not the last one. `contexts` are for its `replace`.
+    /// The service's instances after a phase that is not the last one. `contexts` are for its `replace`. `earlier` has
+    /// what services accept while a CA is replaced.
     ///
     /// # Errors
     /// Why it can't be rendered.
@@ -75,6 +76,7 @@ pub trait PhaseRenderer: fmt::Debug + Send + Sync {
         service: &ServiceName,
         between: &UpgradePhase<'_>,
         contexts: &BTreeMap<InstanceId, Context>,
+        earlier: Option<&EarlierTrusts>,
     ) -> Result<BTreeMap<InstanceId, Instance>, String>;
 
     /// All instances, while some services and their clients also accept earlier CAs and subjects.
@@ -151,6 +153,7 @@ impl PhaseRenderer for RenderSource {
         service: &ServiceName,
         between: &UpgradePhase<'_>,
         contexts: &BTreeMap<InstanceId, Context>,
+        earlier: Option<&EarlierTrusts>,
     ) -> Result<BTreeMap<InstanceId, Instance>, String> {
         let names = json!({ "from": between.from.as_str(), "to": between.to.as_str() });
         let mut cluster = self.cluster.clone();
@@ -171,7 +174,7 @@ impl PhaseRenderer for RenderSource {
         }
         let mut mistakes = Diagnostics::new();
         let declaration =
-            Declaration { cluster: &cluster, modules: &self.modules, lock: &self.lock, earlier_trusts: None };
+            Declaration { cluster: &cluster, modules: &self.modules, lock: &self.lock, earlier_trusts: earlier };
         let platform = platform::render(declaration, &self.secrets, self.inputs.clone(), &mut mistakes);
         if let Some(first) = mistakes.iter().next() {
             return Err(format!(

@@ -2,7 +2,7 @@
 
 use super::Instance;
 use crate::expr::ExprError;
-use crate::model::{DrainSetting, Expr, Leave, Probe, ProbeKind, ServiceName};
+use crate::model::{DrainSetting, Expr, Leave, Probe, ProbeKind, RoleId, ServiceName};
 use serde_json::{Value, json};
 
 impl Instance {
@@ -68,6 +68,12 @@ impl Instance {
     pub fn used_service(&self, name: &str) -> Option<ServiceName> {
         let service = self.context.eval(&format!("{name}.service if {name} else none")).ok()?;
         ServiceName::new(service.as_str()?).ok()
+    }
+
+    /// The roles of clients for which its service makes accounts.
+    pub fn roles_with_logins(&self) -> Vec<RoleId> {
+        let roles = self.context.eval("service.needs | selectattr('logins') | map(attribute='role') | list");
+        roles.ok().and_then(|roles| serde_json::from_value(roles).ok()).unwrap_or_default()
     }
 
     /// Whether a probe of its module is about this instance. One with `of` is, if that service is declared.

@@ -8,8 +8,8 @@ use super::tls::needs_phases;
 use crate::certificates::Certificate;
 use crate::desired::{DesiredService, EarlierTrust, EarlierTrusts, Instance, Platform, leads_to};
 use crate::inventory::{Inventory, Observation, TlsFiles};
-use crate::model::{Name, ServiceName};
-use std::collections::BTreeSet;
+use crate::model::{InstanceId, Name, ServiceName};
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// The names of the phases, in order.
@@ -72,12 +72,15 @@ fn trusted_by_all<'f>(mut all: impl Iterator<Item = &'f TlsFiles>) -> Vec<Certif
 }
 
 /// Each phase with the platform as it leaves it. Nothing if no CA is being replaced.
-pub(super) fn phases(platform: &Platform, inventory: &Inventory) -> Result<Vec<(CaPhase, Platform)>, String> {
-    let earlier = earlier_trusts(platform, inventory);
+pub(super) fn phases(
+    platform: &Platform,
+    inventory: &Inventory,
+    earlier: &EarlierTrusts,
+) -> Result<Vec<(CaPhase, Platform)>, String> {
     let Some(renderer) = platform.phase_renderer.as_ref().filter(|_| !earlier.is_empty()) else {
         return Ok(Vec::new());
     };
-    let rendered = renderer.render_with_trust(&earlier);
+    let rendered = renderer.render_with_trust(earlier);
     let mut instances =
         rendered.map_err(|why| format!("the files with the old and the new CA can't be rendered: {why}"))?;
     let mut services: BTreeSet<ServiceName> = earlier.keys().cloned().collect();
@@ -92,10 +95,15 @@ pub(super) fn phases(platform: &Platform, inventory: &Inventory) -> Result<Vec<(
     }
     let with_new_certificates = Platform { declared: instances, ..platform.clone() };
     let mut both_trusted = with_new_certificates.clone();
-    for instance in both_trusted.declared.values_mut().filter(|instance| earlier.contains_key(&instance.service)) {
-        instance.tls.iter_mut().for_each(|tls| Arc::make_mut(tls).keeps_earlier_certificate = true);
-    }
+    keep_earlier_certificates(&mut both_trusted.declared, earlier);
     let phases = PHASES.iter().filter_map(|name| Name::new(name).ok());
     let phases = phases.map(|name| CaPhase { name, services: services.clone() });
     Ok(phases.zip([both_trusted, with_new_certificates, platform.clone()]).collect())
+}
+
+/// Keeps instances from getting certificates of the new CA before all trust it.
+pub(super) fn keep_earlier_certificates(instances: &mut BTreeMap<InstanceId, Instance>, earlier: &EarlierTrusts) {
+    for instance in instances.values_mut().filter(|instance| earlier.contains_key(&instance.service)) {
+        instance.tls.iter_mut().for_each(|tls| Arc::make_mut(tls).keeps_earlier_certificate = true);
+    }
 }

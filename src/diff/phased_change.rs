@@ -1,7 +1,8 @@
 //! Which of its module's `phases` a service needs, and how far each instance has come. That follows from what runs, and from
 //! the phase that the generations on hosts record. So an interrupted change continues where it stopped.
 
-use crate::desired::{About, DesiredService, Instance, Platform, RanWith, UpgradePhase, phase_of_file};
+use super::ca_rounds::keep_earlier_certificates;
+use crate::desired::{About, DesiredService, EarlierTrusts, Instance, Platform, RanWith, UpgradePhase, phase_of_file};
 use crate::expr::Context;
 use crate::inventory::{InstanceObservation, Inventory, Observation, ProcessObservation};
 use crate::model::{Expr, InstanceId, Name, Phase, Phases, Value, Version};
@@ -38,12 +39,14 @@ impl<'a> PhasedChange<'a> {
         change.or_else(|| service.module.phases.iter().find_map(of_settings))
     }
 
-    /// Renders the instances after each phase that is still needed, but the last one.
+    /// Renders the instances after each phase that is still needed, but the last one. With `trusts` they are in the first
+    /// phase of a CA's replacement all the time.
     pub(super) fn render(
         &mut self,
         platform: &Platform,
         inventory: &Inventory,
         service: &DesiredService,
+        trusts: Option<&EarlierTrusts>,
     ) -> Result<(), String> {
         let Some((_, earlier)) = self.phases.split_last() else { return Ok(()) };
         let declared = service.instances.iter().filter_map(|id| platform.declared.get(id)).collect();
@@ -54,7 +57,11 @@ impl<'a> PhasedChange<'a> {
             let no_renderer = || format!("the phase `{}` of {} can't be rendered", phase.name, service.name);
             let renderer = platform.phase_renderer.as_ref().ok_or_else(no_renderer)?;
             let upgrade = UpgradePhase { phase, from: self.from.clone(), to: self.to.clone() };
-            self.rendered.insert(number, renderer.render(&service.name, &upgrade, &contexts)?);
+            let mut instances = renderer.render(&service.name, &upgrade, &contexts, trusts)?;
+            if let Some(trusts) = trusts {
+                keep_earlier_certificates(&mut instances, trusts);
+            }
+            self.rendered.insert(number, instances);
         }
         Ok(())
     }

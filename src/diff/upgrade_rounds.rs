@@ -1,8 +1,8 @@
 //! The rounds of a change that needs several phases.
 
-use super::ca_rounds::{self, CaPhase};
+use super::ca_rounds::{self, CaPhase, earlier_trusts};
 use super::phased_change::{PhasedChange, observed};
-use crate::desired::{Platform, UpgradePhase};
+use crate::desired::{DesiredService, EarlierTrusts, Platform, UpgradePhase};
 use crate::inventory::Inventory;
 use crate::model::{InstanceId, Name, ServiceName};
 use std::borrow::Cow;
@@ -28,7 +28,7 @@ pub struct Round<'a> {
     pub declared: &'a Platform,
     /// The phase of each service that changes in phases.
     pub phases: BTreeMap<ServiceName, UpgradePhase<'a>>,
-    /// The phase of the replacement of CAs. A round has this, or phases of single services.
+    /// The phase of the replacement of CAs. Only the first round can have both this and phases of single services.
     pub ca_phase: Option<CaPhase>,
     /// Instances that pass the point of no return.
     crossing: BTreeSet<InstanceId>,
@@ -43,7 +43,18 @@ impl<'a> Rounds<'a> {
     }
 }
 
-impl Round<'_> {
+impl<'a> Round<'a> {
+    const fn new(platform: Cow<'a, Platform>, declared: &'a Platform, ca_phase: Option<CaPhase>) -> Self {
+        Self {
+            platform,
+            declared,
+            phases: BTreeMap::new(),
+            ca_phase,
+            crossing: BTreeSet::new(),
+            begun: BTreeSet::new(),
+        }
+    }
+
     /// Whether an instance passes the point of no return.
     pub fn crosses(&self, instance: &InstanceId) -> bool {
         self.crossing.contains(instance)
@@ -67,50 +78,43 @@ impl Round<'_> {
     }
 }
 
-/// The rounds that lead from what was observed to what is declared.
+/// The rounds that lead from what was observed to what is declared. If a CA is replaced, too, the phases of single services
+/// take the place of its first phase: both CAs are trusted, and the certificates are the old ones.
 pub fn rounds<'a>(platform: &'a Platform, inventory: &Inventory) -> Rounds<'a> {
     let mut errors = Vec::new();
+    let phased = |service: &'a DesiredService| Some((service, PhasedChange::of(platform, inventory, service)?));
+    let phased: Vec<_> = platform.services.values().filter_map(phased).collect();
+    // The plan refuses a new CA beside the phases of a new version.
+    let keeps_versions = phased.iter().all(|(_, change)| change.from == change.to);
+    let trusts = if keeps_versions { earlier_trusts(platform, inventory) } else { EarlierTrusts::new() };
+    let ca_phases = ca_rounds::phases(platform, inventory, &trusts).unwrap_or_else(|error| {
+        errors.push(error);
+        Vec::new()
+    });
+    let mut ca_rounds = ca_phases.into_iter().map(|(phase, then)| Round::new(Cow::Owned(then), platform, Some(phase)));
+    let base = ca_rounds.next().unwrap_or_else(|| Round::new(Cow::Borrowed(platform), platform, None));
+
     let mut upgrades: BTreeMap<&ServiceName, PhasedChange<'a>> = BTreeMap::new();
-    for service in platform.services.values() {
-        let Some(mut upgrade) = PhasedChange::of(platform, inventory, service) else { continue };
-        match upgrade.render(platform, inventory, service) {
+    for (service, mut upgrade) in phased {
+        match upgrade.render(platform, inventory, service, base.ca_phase.is_some().then_some(&trusts)) {
             Ok(()) => _ = upgrades.insert(&service.name, upgrade),
             Err(error) => errors.push(error),
         }
     }
-    if upgrades.is_empty() {
-        let phases = ca_rounds::phases(platform, inventory).unwrap_or_else(|error| {
-            errors.push(error);
-            Vec::new()
-        });
-        let mut rounds = phases.into_iter().map(|(phase, then)| Round {
-            platform: Cow::Owned(then),
-            ca_phase: Some(phase),
-            ..nth_round(platform, inventory, &upgrades, 0)
-        });
-        if let Some(first) = rounds.next() {
-            return Rounds { first, further: rounds.collect(), errors };
-        }
-    }
     let count = upgrades.values().map(|upgrade| upgrade.phases.len() - upgrade.next).max().unwrap_or(1);
-    let round = |number: usize| nth_round(platform, inventory, &upgrades, number);
-    Rounds { first: round(0), further: (1..count).map(round).collect(), errors }
+    let later = |number| nth_round(Round::new(base.platform.clone(), platform, None), inventory, &upgrades, number);
+    let further = (1..count).map(later).chain(ca_rounds).collect();
+    Rounds { first: nth_round(base, inventory, &upgrades, 0), further, errors }
 }
 
+/// Adds to a round the phases that services have in it.
 fn nth_round<'a>(
-    platform: &'a Platform,
+    mut round: Round<'a>,
     inventory: &Inventory,
     upgrades: &BTreeMap<&ServiceName, PhasedChange<'a>>,
     number: usize,
 ) -> Round<'a> {
-    let mut round = Round {
-        platform: Cow::Borrowed(platform),
-        declared: platform,
-        phases: BTreeMap::new(),
-        ca_phase: None,
-        crossing: BTreeSet::new(),
-        begun: BTreeSet::new(),
-    };
+    let platform = round.declared;
     for (name, upgrade) in upgrades {
         let at = upgrade.next + number;
         let Some(phase) = upgrade.phases.get(at).copied() else { continue };

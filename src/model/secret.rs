@@ -37,6 +37,8 @@ pub struct Secret {
     mark: Digest,
     /// Whether clients get passwords that are derived from it.
     is_source: bool,
+    /// The name of the secret that it is derived from.
+    source: Option<Arc<str>>,
 }
 
 impl Secret {
@@ -47,12 +49,12 @@ impl Secret {
     /// marks.
     pub fn new(cluster: &str, name: &str, value: &str) -> Self {
         let salt = Digest::of_parts([b"secret", cluster.as_bytes(), name.as_bytes()]);
-        Self { mark: slow(&salt, value.as_bytes()), value: Some(Hidden::new(value)), previous: None, is_source: false }
+        Self { value: Some(Hidden::new(value)), ..Self::unknown(slow(&salt, value.as_bytes())) }
     }
 
     /// A secret with an unknown value.
     pub const fn unknown(mark: Digest) -> Self {
-        Self { value: None, previous: None, mark, is_source: false }
+        Self { value: None, previous: None, mark, is_source: false, source: None }
     }
 
     /// The value, if it is known.
@@ -60,8 +62,8 @@ impl Secret {
         self.value.as_ref()
     }
 
-    /// The same secret with its previous value. Instances that still run with it are probed with it. It is never
-    /// written, and the mark does not depend on it.
+    /// The same secret with its previous value. Instances that still run with it are probed with it. The mark does
+    /// not depend on it.
     #[must_use]
     pub fn with_previous(self, previous: &str) -> Self {
         Self { previous: Some(Hidden::new(previous)), ..self }
@@ -72,13 +74,29 @@ impl Secret {
         self.previous.as_ref()
     }
 
+    /// The secret as it was with its previous value; `None` if it has no other one.
+    pub fn as_previous(&self, cluster: &str, name: &str) -> Option<Self> {
+        let previous = self.previous.as_ref().filter(|previous| self.value.as_ref() != Some(previous))?;
+        Some(Self::new(cluster, name, previous.expose()))
+    }
+
+    /// The name under which files have the previous value of a secret.
+    pub fn name_of_previous(name: &str) -> String {
+        format!("{name}, previous")
+    }
+
     /// Another secret for a purpose, such as the password of a client. Its value is as slow to compute as a mark, so it
-    /// allows no quicker guesses of this one.
+    /// allows no quicker guesses of this one. `name` is the name of this one.
     #[must_use]
-    pub fn derived(&self, purpose: &str) -> Self {
+    pub fn derived(&self, name: &str, purpose: &str) -> Self {
         let of = |kind: &str| Digest::of_parts([kind.as_bytes(), &self.mark.bytes()[..], purpose.as_bytes()]);
         let derive = |value: &Hidden| Hidden::new(&slow(&of("derived value"), value.expose().as_bytes()).to_string());
-        Self { value: self.value.as_ref().map(derive), previous: None, mark: of("derived mark"), is_source: false }
+        Self { value: self.value.as_ref().map(derive), source: Some(name.into()), ..Self::unknown(of("derived mark")) }
+    }
+
+    /// The name of the secret that it is derived from.
+    pub fn source(&self) -> Option<&str> {
+        self.source.as_deref()
     }
 
     /// Notes that clients get passwords that are derived from it.
@@ -121,9 +139,11 @@ mod tests {
     #[test]
     fn a_derived_secret_follows_from_the_value_and_the_purpose() {
         let source = Secret::new("logs", "broker", "hunter2");
-        let derived = source.derived("shipper");
-        assert_eq!(derived, source.derived("shipper"));
-        for other in [source.derived("indexer"), Secret::new("logs", "broker", "hunter3").derived("shipper")] {
+        let derived = source.derived("broker", "shipper");
+        assert_eq!(derived, source.derived("broker", "shipper"));
+        for other in
+            [source.derived("broker", "indexer"), Secret::new("logs", "broker", "hunter3").derived("broker", "shipper")]
+        {
             assert_ne!(derived.value(), other.value());
             assert_ne!(derived.mark(), other.mark());
         }
@@ -132,9 +152,10 @@ mod tests {
     #[test]
     fn a_mark_gives_the_derived_mark_and_no_value() {
         let source = Secret::new("logs", "broker", "hunter2");
-        let derived = source.derived("shipper");
-        assert_eq!(Secret::unknown(source.mark()).derived("shipper"), Secret::unknown(derived.mark()));
+        let derived = source.derived("broker", "shipper");
+        let without_value = Secret::unknown(source.mark()).derived("broker", "shipper");
+        assert_eq!((without_value.mark(), without_value.value()), (derived.mark(), None));
         let guessed = Secret { mark: source.mark(), ..Secret::new("logs", "broker", "a guess") };
-        assert_ne!(guessed.derived("shipper").value(), derived.value());
+        assert_ne!(guessed.derived("broker", "shipper").value(), derived.value());
     }
 }

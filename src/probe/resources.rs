@@ -40,7 +40,9 @@ pub(super) async fn write(
     entries: &ResourceEntries,
     scope: &ProbeScope<'_>,
 ) -> Result<(), WriteError> {
-    let (ResourceEntries::Declared(resource) | ResourceEntries::Undeclared(resource)) = entries;
+    let (ResourceEntries::Declared(resource)
+    | ResourceEntries::Undeclared(resource)
+    | ResourceEntries::Retired(resource)) = entries;
     let no_api = || format!("the service has no API for its {} yet", resource.name);
     let found = differences(setting, entries, scope).await?.ok_or_else(no_api)?;
     let (foreign, own): (Vec<_>, Vec<_>) = found.iter().partition(|one| one.state == EntryState::Foreign);
@@ -110,7 +112,8 @@ async fn differences(
     };
     let compared = match entries {
         ResourceEntries::Declared(resource) => ResourceState { resource, context, present }.declared(),
-        ResourceEntries::Undeclared(resource) => ResourceState { resource, context, present }.undeclared(),
+        ResourceEntries::Undeclared(resource) => ResourceState { resource, context, present }.undeclared(false),
+        ResourceEntries::Retired(resource) => ResourceState { resource, context, present }.undeclared(true),
     };
     compared.map(Some).map_err(|why| unreadable(&why))
 }
@@ -135,15 +138,20 @@ impl ResourceState<'_> {
         Ok(differences)
     }
 
-    fn undeclared(&self) -> Result<Vec<EntryDifference>, String> {
+    /// The undeclared entries of ours: those whose deletion waits for the clients, or the others.
+    fn undeclared(&self, after_clients: bool) -> Result<Vec<EntryDifference>, String> {
         let declared = self.wanted()?;
         let Some(ours) = &self.resource.ours else { return Ok(Vec::new()) };
         let mut differences = Vec::new();
         for (name, present) in self.present.iter().filter(|(name, _)| !declared.contains_key(*name)) {
-            let is_ours = self.context.with(&json!({ "present": present })).eval_bool(&ours.condition.0);
-            if is_ours.map_err(|error| format!("{name}: {error}"))? {
-                let (row, present) = (json!({ "name": name }), present.clone());
-                differences.push(EntryDifference { name: name.clone(), state: EntryState::Undeclared, row, present });
+            let row = json!({ "name": name });
+            let context = self.context.with(&json!({ "row": row, "present": present }));
+            let holds = |condition: &Expr| context.eval_bool(&condition.0).map_err(|error| format!("{name}: {error}"));
+            if holds(&ours.condition)?
+                && self.resource.after_clients.as_ref().map_or(Ok(false), holds)? == after_clients
+            {
+                let (name, present) = (name.clone(), present.clone());
+                differences.push(EntryDifference { name, state: EntryState::Undeclared, row, present });
             }
         }
         Ok(differences)

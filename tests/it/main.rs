@@ -101,6 +101,7 @@ mod released_features;
 mod released_modules;
 mod restarts;
 mod rollback;
+mod rotation;
 mod saved;
 mod scale;
 mod scenarios;

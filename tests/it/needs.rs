@@ -2,15 +2,15 @@
 //! modules' cases have the plans.
 
 use crate::modules::{Golden, SHIPPED, expanded_with, modules, platform_of, shown};
-use crate::released_modules::{SECOND_RELEASE, release};
+use crate::released_modules::{SECOND_RELEASE, THIRD_RELEASE, release};
 use es_cluster::cases::made_up_lock;
 use es_cluster::cli::files::DiskFiles;
 use es_cluster::config::{KnownModules, ModuleFolder, ModuleOrigin, ModuleSearchPath};
 use es_cluster::desired::{Instance, Platform, expand};
 use es_cluster::host::Masker;
 use es_cluster::model::{Digest, ProbeKind, Secret};
-use es_cluster::plan::{PlanInput, PlanOptions, plan};
 use serde_json::{Value, json};
+use std::path::Path;
 
 const HEAD: &str = r#"
 cluster "flow"
@@ -28,17 +28,30 @@ fn file_with(roles: &[&str]) -> String {
     format!("{HEAD}{ca}\nroles {{\n{}\n}}\n", roles.join("\n"))
 }
 
-fn secret(name: &str, value: &str) -> (String, Secret) {
+pub(crate) fn secret(name: &str, value: &str) -> (String, Secret) {
     (name.to_owned(), Secret::new("flow", name, value))
 }
 
 /// The secured flow, with this secret of the brokers.
-fn secured(broker: (String, Secret)) -> Platform {
-    let (loaded, found, sources) = SHIPPED.load(&Golden(&file_with(&[KAFKA, SEARCH, FLOW])), "golden.kdl");
+pub(crate) fn secured(broker: (String, Secret)) -> Platform {
+    secured_with(&SHIPPED, broker, &[])
+}
+
+/// The same with other modules, and with some texts of its file replaced.
+pub(crate) fn secured_with(modules: &KnownModules, broker: (String, Secret), edits: &[(&str, &str)]) -> Platform {
+    let file = edits.iter().fold(file_with(&[KAFKA, SEARCH, FLOW]), |file, (from, to)| file.replace(from, to));
+    let (loaded, found, sources) = modules.load(&Golden(&file), "golden.kdl");
     let loaded = loaded.unwrap_or_else(|| panic!("{}", shown(found, &sources)));
     let secrets = [broker, secret("search", "of the search service")].into_iter().collect();
     let (platform, found) = expand(&loaded, &made_up_lock(&loaded.cluster), Digest::of(b""), &secrets);
     platform.unwrap_or_else(|| panic!("{}", shown(found, &sources)))
+}
+
+/// The modules of a release, and today's ones that it lacks.
+fn pinned_in(release: &Path) -> KnownModules {
+    let folder = |path: String, origin| ModuleFolder { path, origin, required: true };
+    let pinned = folder(release.join("modules").display().to_string(), ModuleOrigin::Pinned);
+    KnownModules::read(&DiskFiles, ModuleSearchPath(vec![pinned, folder(modules(), ModuleOrigin::BuiltIn)]))
 }
 
 fn instance<'a>(platform: &'a Platform, role: &str) -> &'a Instance {
@@ -60,7 +73,7 @@ fn accounts_in_kafka(platform: &Platform, role: &str) -> Vec<Value> {
 }
 
 /// All files that a host gets, with the values of secrets.
-fn on_host(platform: &Platform, host: &str) -> String {
+pub(crate) fn on_host(platform: &Platform, host: &str) -> String {
     let instances = platform.declared.values().filter(|instance| instance.id.host.as_str() == host);
     let of_jobs = platform.jobs.iter().filter(|job| job.host.as_str() == host).flat_map(|job| job.files.iter());
     let files = instances.flat_map(|instance| instance.files.iter()).chain(of_jobs);
@@ -70,18 +83,6 @@ fn on_host(platform: &Platform, host: &str) -> String {
 fn password_of<'a>(platform: &'a Platform, account: &Value) -> &'a str {
     let name = account["password"].as_str().and_then(|shown| shown.strip_prefix("<secret ")?.strip_suffix('>'));
     platform.secrets[name.expect("a secret")].value().expect("a value").expose()
-}
-
-#[test]
-fn a_new_value_of_the_password_of_the_brokers_asks_for_an_outage() {
-    let running = es_cluster::cases::converged(&secured(secret("broker", "the first value")));
-    let refusals = |value: &str| -> Vec<String> {
-        let (platform, options) = (secured(secret("broker", value)), PlanOptions::default());
-        let (plan, _) = plan(&PlanInput { platform: &platform, inventory: &running, options: &options });
-        plan.refusals.iter().map(|refusal| refusal.name.to_string()).collect()
-    };
-    assert!(refusals("the second value").contains(&"kafka.outage".to_owned()));
-    assert!(!refusals("the first value").contains(&"kafka.outage".to_owned()));
 }
 
 #[test]
@@ -113,7 +114,10 @@ fn the_host_of_an_application_gets_one_password_which_only_writes() {
 }
 
 #[test]
-fn the_earlier_account_stays_while_the_secret_of_the_service_has_a_previous_value() {
+fn a_pinned_kafka_keeps_the_earlier_account_while_its_secret_has_a_previous_value() {
+    let release = release(THIRD_RELEASE);
+    let pinned = pinned_in(release.path());
+    let secured = |broker| secured_with(&pinned, broker, &[]);
     let before = secured(secret("broker", "first"));
     let [old] = &accounts_in_kafka(&before, "shipper-")[..] else { panic!("one account") };
     let (name, second) = secret("broker", "second");
@@ -150,10 +154,7 @@ fn a_declared_topic_goes_first_and_gets_the_rest_from_its_clients() {
 #[test]
 fn with_a_pinned_kafka_the_operator_is_told_what_to_declare() {
     let release = release(SECOND_RELEASE);
-    let folder = |path: String, origin| ModuleFolder { path, origin, required: true };
-    let pinned = folder(release.path().join("modules").display().to_string(), ModuleOrigin::Pinned);
-    let modules =
-        KnownModules::read(&DiskFiles, ModuleSearchPath(vec![pinned, folder(modules(), ModuleOrigin::BuiltIn)]));
+    let modules = pinned_in(release.path());
     let with = |lines: &str| {
         let kafka = format!("kafka on=\"node[1-3]\" {{ {lines} }}");
         expanded_with(&modules, &Golden(&file_with(&[&kafka, "opensearch on=\"node1\"", FLOW])), "golden.kdl")

@@ -1,35 +1,23 @@
 //! The commands of `docs/lost-secrets.md` take back a secured log platform, with its lines.
 
-use crate::flow_support::{LineCount, LineWriter, WrittenLines, await_lines, provide_collector};
-use crate::ingest_build::provide_ingest_build;
+use crate::flow_support::LineWriter;
 use crate::lab::{Lab, until};
-use crate::machines::Machines;
 use crate::secrets::{become_operator, new_operator};
-use crate::secured_search::{PATIENCE, SMALL, SearchClient};
+use crate::secured_logs::{LogPlatform, await_all, sealed_value, search_client};
+use crate::secured_search::{PATIENCE, password_of};
 use std::fs;
 use std::process::Command;
 
 const PAGE: &str = include_str!("../../docs/lost-secrets.md");
 
-/// What `esplan init --secure` writes, with secrets in files. Only OpenSearch has several instances.
-fn platform() -> Lab {
-    let mut lab = Lab::over_ssh("lost-secrets", "cluster \"{cluster}\" {}", Machines::up(3, "root", false));
-    lab.is_brief = true;
-    let machines = lab.machines.as_ref().expect("machines");
-    provide_ingest_build(&lab, "2.19.4");
-    provide_collector(&lab);
-    let addresses = [1, 2, 3].map(|number| lab.address(number)).join(",");
-    lab.init(&["init", "--secure", "--hosts", &addresses, "--with", "logs"]);
-    lab.edit("cluster \"controller\" {", &format!("cluster \"{}\" {{\n    {}", lab.cluster, machines.ssh_node()));
-    lab.edit("hosts {", "rollout { canary 1 soak=\"1s\"; }\nhosts {");
-    let place = |role: &str, placed: &str| lab.edit(&format!("{role} on=\"node1 node2 node3\" {{"), placed);
-    place("kafka", "kafka on=\"node1\" { heap \"256m\"; offsets-partitions 3");
-    place("opensearch", &format!("opensearch on=\"node[1-3]\" {{ {SMALL}"));
-    place("indexer", "indexer on=\"node2\" {");
-    place("shipper", r#"shipper on="node3" { logs "app" files="/opt/apps/app.log""#);
-    lab.esplan(&["lock"]).expect(0);
-    lab
-}
+const PLATFORM: LogPlatform = LogPlatform {
+    machines: 3,
+    kafka: "node1",
+    opensearch: "node[1-3]",
+    indexer: "node2",
+    shipper: "node3",
+    is_sealed: false,
+};
 
 /// The edit of step 1.
 fn declare_all_as_sealed(lab: &Lab) {
@@ -69,24 +57,10 @@ fn follow_the_page(lab: &Lab) -> String {
     printed
 }
 
-/// A client of node1 with the folder's CA.
-fn client(lab: &Lab, login: &str) -> SearchClient {
-    fs::copy(lab.controller.join("ca.pem"), lab.controller.join("trusted.pem")).expect("the CA");
-    SearchClient::new(lab, 1, Some(login))
-}
-
-fn await_all(admin: &SearchClient, lines: WrittenLines) {
-    let ask = |method: &str, path: &str, body: Option<&serde_json::Value>| {
-        let (status, answer) = admin.send(method, path, body);
-        (status == 200).then_some(answer)
-    };
-    assert_eq!(await_lines(&ask, &[lines], PATIENCE), LineCount::default());
-}
-
 #[test]
 #[ignore = "four Java processes, and a new CA"]
 fn the_steps_of_the_manual_end_with_an_empty_plan_and_all_lines() {
-    let lab = platform();
+    let lab = PLATFORM.declare("lost-secrets");
     let machines = lab.machines.as_ref().expect("machines");
     lab.esapply(&[]).expect(0);
     let writer = LineWriter::start(&lab, "node3", 5);
@@ -95,10 +69,10 @@ fn the_steps_of_the_manual_end_with_an_empty_plan_and_all_lines() {
         format!("{user}:{}", password.trim_end())
     });
     for login in &old_logins {
-        assert_eq!(client(&lab, login).status("GET", "/"), 200);
+        assert_eq!(search_client(&lab, login).status("GET", "/"), 200);
     }
     until("some lines", PATIENCE, || writer.written() >= 20);
-    await_all(&client(&lab, &old_logins[0]), writer.so_far());
+    await_all(&lab, password_of(&old_logins[0]), writer.so_far());
 
     fs::remove_dir_all(lab.controller.join("secrets")).expect("the secrets");
     let refused = lab.esplan(&[]).expect(1).text();
@@ -111,10 +85,9 @@ fn the_steps_of_the_manual_end_with_an_empty_plan_and_all_lines() {
     assert!(printed.contains(shown), "{printed}");
 
     lab.esplan(&["--detailed-exitcode"]).expect(0);
-    let password = lab.esplan(&["secrets", "show", "opensearch-admin"]).expect(0).stdout;
-    await_all(&client(&lab, &format!("admin:{}", password.trim_end())), writer.finish());
+    await_all(&lab, &sealed_value(&lab, "opensearch-admin"), writer.finish());
     for login in &old_logins {
-        assert_eq!(client(&lab, login).status("GET", "/"), 401);
+        assert_eq!(search_client(&lab, login).status("GET", "/"), 401);
     }
     let as_node = format!(
         "cd /opt/es_cluster/tls/opensearch; \

@@ -1,6 +1,6 @@
 //! Work beside a change: something that is repeated, and log lines that a search must find.
 
-use crate::lab::{Lab, until};
+use crate::lab::{Lab, alive, try_signal, until};
 use crate::look;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -37,6 +37,24 @@ impl<T: Send + 'static> Beside<T> {
         self.thread.thread().unpark();
         self.thread.join().expect("it ends")
     }
+}
+
+/// Runs `esapply`, and kills it when a line of its journal has all these texts.
+pub fn kill_apply_at(lab: &Lab, texts: &[&str]) {
+    let mut apply = lab.command("esapply", &["--yes"]).spawn().expect("esapply");
+    let of_run = format!("-{}.jsonl", apply.id());
+    let has_begun = |host: &str| {
+        let journals = fs::read_dir(lab.prefix(host).join("log/history")).into_iter().flatten().flatten();
+        let mut journals = journals.filter(|entry| entry.file_name().to_string_lossy().ends_with(&of_run));
+        let journal = journals.next().and_then(|entry| fs::read_to_string(entry.path()).ok()).unwrap_or_default();
+        journal.lines().any(|line| texts.iter().all(|text| line.contains(text)))
+    };
+    until(&format!("{texts:?} in a journal"), Duration::from_mins(8), || {
+        assert!(alive(apply.id()), "esapply has ended before {texts:?}");
+        ["node1", "node2", "node3"].into_iter().any(has_begun)
+    });
+    try_signal(apply.id(), "KILL");
+    assert_eq!(apply.wait().expect("it ends").code(), None, "esapply has ended before the signal");
 }
 
 /// Collects the sets of machines on which a port is closed at the same time, by their own tables of sockets.

@@ -1,12 +1,10 @@
 //! A secured log platform with sealed secrets outlives its first operator's machine and its git repository.
 
-use crate::flow_support::{LineCount, LineWriter, await_lines, provide_collector};
-use crate::ingest_build::provide_ingest_build;
+use crate::flow_support::LineWriter;
 use crate::lab::Lab;
-use crate::machines::Machines;
 use crate::running::Beside;
 use crate::secrets::{become_operator, files, holds, new_operator};
-use crate::secured_search::{PATIENCE, SMALL, SearchClient};
+use crate::secured_logs::{LogPlatform, await_all, sealed_value};
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -15,31 +13,18 @@ use std::time::Duration;
 
 const SECRETS: [&str; 5] = ["ca-key", "kafka-broker", "kafka-admin", "opensearch-es-cluster", "opensearch-admin"];
 
-/// What `esplan init` writes, with the services on node1 and an application on node2.
-fn declared_by_ann() -> Lab {
-    let mut lab = Lab::over_ssh("sealed", "cluster \"{cluster}\" {}", Machines::up(2, "root", false));
-    lab.is_brief = true;
-    let machines = lab.machines.as_ref().expect("machines");
-    provide_ingest_build(&lab, "2.19.4");
-    provide_collector(&lab);
-    let anns_key = new_operator(&lab, "ann");
-    become_operator(&lab, "ann");
-    let addresses = [1, 2].map(|number| lab.address(number)).join(",");
-    lab.init(&["init", "--secure", "--seal-for", &anns_key, "--hosts", &addresses, "--with", "logs"]);
-    lab.edit("cluster \"controller\" {", &format!("cluster \"{}\" {{\n    {}", lab.cluster, machines.ssh_node()));
-    lab.edit("hosts {", "rollout { canary 1 soak=\"1s\"; }\nhosts {");
-    let place = |role: &str, placed: &str| lab.edit(&format!("{role} on=\"node1 node2\" {{"), placed);
-    place("kafka", "kafka on=\"node1\" { heap \"256m\"; offsets-partitions 3");
-    place("opensearch", &format!("opensearch on=\"node1\" {{ {SMALL}"));
-    place("indexer", "indexer on=\"node1\" {");
-    place("shipper", r#"shipper on="node2" { logs "app" files="/opt/apps/app.log""#);
-    lab.esplan(&["lock"]).expect(0);
-    lab
-}
+const PLATFORM: LogPlatform = LogPlatform {
+    machines: 2,
+    kafka: "node1",
+    opensearch: "node1",
+    indexer: "node1",
+    shipper: "node2",
+    is_sealed: true,
+};
 
 /// Of each secret the password, or the first line of the key.
 fn telltales(lab: &Lab) -> Vec<String> {
-    let shown = SECRETS.map(|name| lab.esplan(&["secrets", "show", name]).expect(0).stdout);
+    let shown = SECRETS.map(|name| sealed_value(lab, name));
     shown
         .iter()
         .map(|value| value.lines().find(|line| !line.starts_with("-----")).expect("a line").to_owned())
@@ -61,7 +46,7 @@ fn certificates(lab: &Lab) -> BTreeSet<String> {
 #[test]
 #[ignore = "two Java services, which start twice"]
 fn a_second_operator_recovers_the_platform_from_a_server_and_renews_its_certificates() {
-    let lab = declared_by_ann();
+    let lab = PLATFORM.declare("sealed");
     let machines = lab.machines.as_ref().expect("machines");
     let telltales = telltales(&lab);
     let bobs_key = new_operator(&lab, "bob");
@@ -102,12 +87,5 @@ fn a_second_operator_recovers_the_platform_from_a_server_and_renews_its_certific
         assert!(!files(&folder).is_empty(), "{}", folder.display());
         assert_eq!(files_with(&telltales, &folder), [] as [PathBuf; 0]);
     }
-    fs::copy(lab.controller.join("ca.pem"), lab.controller.join("trusted.pem")).expect("the CA");
-    let password = lab.esplan(&["secrets", "show", "opensearch-admin"]).expect(0).stdout;
-    let admin = SearchClient::new(&lab, 1, Some(&format!("admin:{}", password.trim_end())));
-    let ask = |method: &str, path: &str, body: Option<&serde_json::Value>| {
-        let (status, answer) = admin.send(method, path, body);
-        (status == 200).then_some(answer)
-    };
-    assert_eq!(await_lines(&ask, &[writer.finish()], PATIENCE), LineCount::default());
+    await_all(&lab, &sealed_value(&lab, "opensearch-admin"), writer.finish());
 }

@@ -177,7 +177,7 @@ pub(super) fn set(common: &CommonFlags, name: &str, is_random: bool) -> Result<S
         declarations.edit(spec, &sources, LineEdit::AddPrevious)?;
         _ = writeln!(
             report,
-            "{}: {name} has `previous` for the instances that have not changed yet. After `esapply`, remove it and apply again",
+            "{}: {name} has `previous` for the instances that have not changed yet",
             declarations.files()
         );
     }

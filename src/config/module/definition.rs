@@ -25,7 +25,7 @@ use super::logs::LogFormat;
 use super::members::{MemberChanges, member_changes};
 use super::metrics::{AlertRule, MetricsCollector, MetricsSection, alert_rules, collector_section, metrics_section};
 use super::names::snake;
-use super::needs::{ClientLogin, ClientNeed, Provision, client_login};
+use super::needs::{ClientLogin, ClientNeed, PreviousSecret, Provision, client_login, previous_secret};
 use super::network::InboundRule;
 use super::overrides::Overrides;
 use super::own_file::{FreeFormat, free_config};
@@ -121,6 +121,8 @@ node! {
         needs: Vec<ClientNeed> = child("needs", ClientNeed::parts()).many(),
         /// Its login at such a service: the one that its role names, or else one that is derived for its `needs`.
         logins: Vec<ClientLogin> = client_login().many(),
+        /// The previous value of a secret, for `phases` in which instances still use it among themselves.
+        previous_secrets: Vec<PreviousSecret> = previous_secret().many(),
         /// What its settings make for the `needs` of its clients.
         provides: Vec<Provision> = child("provides", Provision::parts()).many(),
         /// The process. Without the node the software is only installed.

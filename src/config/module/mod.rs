@@ -108,7 +108,7 @@ pub use members::{Leave, MemberChanges};
 pub use metrics::{AlertRule, MetricsCollector, MetricsExporter, MetricsSection};
 pub(crate) use names::PROCESS_USER;
 pub use names::{EXTERNAL, MONITORED, PARTS, TLS, UNMET};
-pub use needs::{ClientLogin, ClientNeed, Provision};
+pub use needs::{ClientLogin, ClientNeed, PreviousSecret, Provision};
 pub use network::{Audience, InboundRule};
 pub use older::OlderDrainNodes;
 pub use overrides::{LiveKey, OverrideSource, OverrideSynonym, Overrides, ProtectedValues};

@@ -49,9 +49,25 @@ pub(super) fn client_login() -> Child<ClientLogin, Scope> {
     child("logs-in", ClientLogin::parts())
 }
 
-/// Makes the names of logins known to the module's texts. Call it before any text is read.
+node! {
+    /// The value that a secret had before its change.
+    #[derive(Debug, Clone)]
+    pub struct PreviousSecret in Scope {
+        /// The parameter that names the secret.
+        param: Name = arg("PARAMETER", param_of(ParamType::Secret, "secret")).called("a parameter's name").needed(),
+        /// The name of the value in templates. It is `none` unless the secret has `previous`, with another value.
+        name: String = prop("as", template_name()).needed(),
+    }
+}
+
+/// The nodes `previous`.
+pub(super) fn previous_secret() -> Child<PreviousSecret, Scope> {
+    child("previous", PreviousSecret::parts())
+}
+
+/// Makes the names of logins and of previous secrets known to the module's texts. Call it before any text is read.
 pub(super) fn add_login_names(module: &Node<'_>, scope: &mut Scope) {
-    for node in client_login().nodes(module) {
+    for node in client_login().nodes(module).into_iter().chain(previous_secret().nodes(module)) {
         if let Some(entry) = node.prop("as") {
             add_free_name(entry.raw.value.as_string(), entry.span, scope);
         }

@@ -19,8 +19,9 @@ node! {
     pub struct Phases in Scope {
         /// Over `from`, the lowest version that runs, and `to`.
         when: Expr = prop("when", expr(names::CHANGE)).needed(),
-        /// The phases are for a change that keeps the version. It begins if this holds for an instance, over `ran_with`.
-        begins: Option<Expr> = prop("if", expr(names::RUNNING)).optional("they are for a change of the version"),
+        /// The phases are for a change that keeps the version. It begins if this holds for an instance, over `ran_with`
+        /// and `changed_files`.
+        begins: Option<Expr> = prop("if", expr(names::OUTAGE)).optional("they are for a change of the version"),
         /// A phase. After the last one every parameter has its declared value.
         list: Vec<Phase> = child("phase", Phase::parts())
             .unique_node("the phase", "give one of them another name")

@@ -13,6 +13,9 @@ use std::sync::Arc;
 /// The node's name.
 pub(super) const RESOURCE: &str = "resource";
 
+/// The name of its node for late deletions.
+pub(super) const AFTER_CLIENTS: &str = "after-clients";
+
 node! {
     /// Named entries behind the service's API.
     #[derive(Debug, Clone, PartialEq, Eq)]
@@ -51,6 +54,11 @@ node! {
         update: Option<Probe> = child("update", one_probe(Use::ENTRY)).optional(),
         /// The request that deletes an undeclared entry of ours; `row` has only its `name`. Without the node such entries stay.
         delete: Option<Probe> = child("delete", one_probe(Use::ENTRY)).optional(),
+        /// Undeclared entries that are deleted only when all clients with `logins` in `service.needs` run their declared files.
+        "after-clients" {
+            /// A condition over `row` and `present`.
+            after_clients: Option<Expr> = arg("EXPR", expr(names::ENTRY)).needed().or_none(),
+        }
         /// Place in the module's file.
         span: Span = span(),
     }
@@ -108,6 +116,8 @@ pub enum ResourceEntries {
     Declared(Arc<Resource>),
     /// The undeclared ones, which are deleted.
     Undeclared(Arc<Resource>),
+    /// The undeclared ones that clients may still use, which are deleted after the clients have changed.
+    Retired(Arc<Resource>),
 }
 
 /// All resources of a module.
@@ -135,6 +145,10 @@ fn check_resource(resource: &Resource, node: &Node<'_>, scope: &Scope) {
         node.cx
             .report(diag.help("add ours \"…\": a condition over `present`; \"true\" deletes every undeclared entry"));
     }
+    if resource.after_clients.is_some() && !node.children().iter().any(|child| child.name() == "delete") {
+        let diag = Diag::at(Code::Missing, node.span(), "a resource with `after-clients` needs `delete`");
+        node.cx.report(diag.label("no `delete`").help("add delete { http … }, or remove `after-clients`"));
+    }
     // A program needs only the host.
     let needs_own_instance = |probe: &Probe| probe.of.is_none() && !matches!(probe.kind, ProbeKind::Exec { .. });
     let mut probes = [&resource.read.probe, &resource.create].into_iter().chain(&resource.update);
@@ -151,4 +165,9 @@ fn check_resource(resource: &Resource, node: &Node<'_>, scope: &Scope) {
 /// The name of the setting that deletes the entries of a resource.
 pub(super) fn undeclared_name(resource: &Name) -> Option<Name> {
     Name::new(&format!("undeclared-{resource}")).ok()
+}
+
+/// The name of the setting that deletes the entries of `after-clients`.
+pub(super) fn retired_name(resource: &Name) -> Option<Name> {
+    Name::new(&format!("retired-{resource}")).ok()
 }

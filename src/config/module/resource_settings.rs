@@ -1,12 +1,12 @@
-//! The later stages know a resource as two settings, `NAME` and `undeclared-NAME`. Their values are the differences, so they
-//! are planned, shown, ordered and undone like every other setting.
+//! The later stages know a resource as the settings `NAME`, `undeclared-NAME` and `retired-NAME`. Their values are the
+//! differences, so they are planned, shown, ordered and undone like every other setting.
 
 use super::consequences::{ConsequenceKind, ConsequenceRule};
 use super::definition::Module;
 use super::lets::placeless;
 use super::probe::{Probe, ValueProbe};
 use super::probe_words::ProbeOn;
-use super::resource::{EntryState, Ownership, Resource, ResourceEntries, undeclared_name};
+use super::resource::{EntryState, Ownership, Resource, ResourceEntries, retired_name, undeclared_name};
 use super::settings::{Repair, ServiceSetting, Settled};
 use super::texts::{Expr, Template};
 use crate::diag::Spanned;
@@ -22,12 +22,15 @@ pub(super) fn add_settings_of_resources(module: &mut Module) {
         module.settings.insert(resource.name.clone(), resource.setting(declared, &resource.create));
         writes.push(resource.rule_for_declared());
         module.consequences.extend(resource.ours.as_ref().and_then(|ours| resource.refusal(ours)));
-        if let Some(((delete, name), ours)) =
-            resource.delete.as_ref().zip(undeclared_name(&resource.name)).zip(resource.ours.as_ref())
-        {
-            let setting = resource.setting(ResourceEntries::Undeclared(Arc::clone(&resource)), delete);
-            module.settings.insert(name.clone(), ServiceSetting { undo: None, ..setting });
+        let Some((delete, ours)) = resource.delete.as_ref().zip(resource.ours.as_ref()) else { continue };
+        let deletion = |entries| ServiceSetting { undo: None, ..resource.setting(entries, delete) };
+        if let Some(name) = undeclared_name(&resource.name) {
+            module.settings.insert(name.clone(), deletion(ResourceEntries::Undeclared(Arc::clone(&resource))));
             deletions.push(rule_for_undeclared(name, ours));
+        }
+        if let Some(name) = retired_name(&resource.name).filter(|_| resource.after_clients.is_some()) {
+            module.settings.insert(name.clone(), deletion(ResourceEntries::Retired(Arc::clone(&resource))));
+            deletions.push(Settled { at_start: false, after_clients: true, ..rule_for_undeclared(name, ours) });
         }
     }
     let own = std::mem::take(&mut module.settled);
@@ -67,6 +70,7 @@ impl Resource {
             majority: false,
             at_start: !self.before_start,
             before_start: self.before_start,
+            after_clients: false,
             waiver: None,
         }
     }
@@ -109,6 +113,7 @@ fn rule_for_undeclared(setting: Name, ours: &Ownership) -> Settled {
         majority: false,
         at_start: true,
         before_start: false,
+        after_clients: false,
         waiver: None,
     }
 }

@@ -2,7 +2,7 @@
 
 use super::kinds::{expr, named, setting_value, template};
 use super::probe::{Probe, Use, ValueProbe, one_probe, value_probe_for};
-use super::resource::{RESOURCE, ResourceEntries, undeclared_name};
+use super::resource::{AFTER_CLIENTS, RESOURCE, ResourceEntries, retired_name, undeclared_name};
 use super::scope::Scope;
 use super::texts::{Expr, Template};
 use crate::config::read::report::{duplicate, suggest};
@@ -59,8 +59,10 @@ fn setting_names(nodes: &[Node<'_>]) -> Vec<Name> {
     let mut first_nodes: IndexMap<Name, &Node<'_>> = IndexMap::new();
     for node in nodes {
         let Some(name) = node.first_text().and_then(|name| Name::new(name).ok()) else { continue };
-        let deletes = node.name() == RESOURCE && node.children().iter().any(|child| child.name() == "delete");
-        for name in undeclared_name(&name).filter(|_| deletes).into_iter().chain([name]) {
+        let has = |part: &str| node.name() == RESOURCE && node.children().iter().any(|child| child.name() == part);
+        let undeclared = undeclared_name(&name).filter(|_| has("delete"));
+        let retired = retired_name(&name).filter(|_| has(AFTER_CLIENTS));
+        for name in undeclared.into_iter().chain(retired).chain([name]) {
             let first = *first_nodes.entry(name.clone()).or_insert(node);
             if first.name() != node.name() {
                 node.cx.report(duplicate(
@@ -94,6 +96,8 @@ node! {
         at_start: bool = flag("at-start"),
         /// It is kept by a service that this one `uses`: `value` is none while no instance runs, and it is set before one starts.
         before_start: bool = flag("before-start"),
+        /// The repair deletes earlier `logins` of `service.needs`. It waits until all these clients run their declared files.
+        after_clients: bool = flag("after-clients"),
         /// The rule that must be waived for the repair, because it can't be taken back.
         waiver: Option<SettingWaiver> = SettingWaiver::parts().together(),
     }

@@ -35,7 +35,7 @@ pub(super) fn converge(input: &PlanInput<'_>, mut safety: Safety) -> (Plan, Plan
     let mut completed = plan_round(&known, &mut all_rounds, &mut safety, &mut notes);
     let Known { changes, diffs, .. } = known;
 
-    // Each further round is about the services that have completed the one before it, as they will be then.
+    // Each further round is about the services that have completed their last one, as they will be then.
     let mut later = Vec::new();
     let mut previous = &rounds.first;
     let mut inventory = Cow::Borrowed(input.inventory);
@@ -46,8 +46,11 @@ pub(super) fn converge(input: &PlanInput<'_>, mut safety: Safety) -> (Plan, Plan
         }
         inventory = Cow::Owned(predict::after(&previous.platform, &inventory, &continued));
         let round_input = PlanInput { platform: &round.platform, inventory: &inventory, options: input.options };
-        let known = Known::at_next_phase(round_input, round, continued);
-        completed = plan_round(&known, &mut all_rounds, &mut safety, &mut notes);
+        let known = Known::at_next_phase(round_input, round, continued.clone());
+        // A service that sits this round out may have a phase in a later one.
+        completed.retain(|service| !continued.contains(service));
+        completed
+            .extend(plan_round(&known, &mut all_rounds, &mut safety, &mut notes).intersection(&continued).cloned());
         later.push(known.into_later());
         previous = round;
     }

@@ -5,8 +5,8 @@ use crate::inventory::{Doubt, Observation, Truth};
 use crate::model::{HostName, ServiceName};
 use crate::plan::known::Known;
 use crate::plan::rules::{
-    Safety, adoptions, certificates, claims, data, disks, failed_rules, hosts, requests, singleton, unanswered,
-    unfinished_maintenance, versions,
+    Safety, adoptions, certificates, claims, data, disks, failed_rules, hosts, known_secrets, requests, singleton,
+    unanswered, unfinished_maintenance, versions,
 };
 use crate::plan::service::{joins, membership, removal};
 use crate::plan::steps::{deletions, descriptions, unfinished_destroy};
@@ -17,6 +17,7 @@ pub(in crate::plan) fn judge(known: &Known<'_>, safety: &mut Safety) {
     unfinished_destroy::judge(&known.input, safety);
     unfinished_maintenance::warn(&known.input, safety);
     descriptions::judge(&known.input, safety);
+    known_secrets::warn(&known.input, safety);
     claims::refuse_unconfirmed(&known.input, safety);
     claims::warn_of_foreign_undo(&known.input, safety);
     warn_of_preview(&known.input, safety);

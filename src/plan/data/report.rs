@@ -41,6 +41,10 @@ impl Warning {
     pub const FAILED_CHANGE: &str = "failed-change";
     /// A host had roles at the last apply, and is missing from the file.
     pub const UNDECLARED_HOST: &str = "undeclared-host";
+    /// A host that loses all its roles knew secrets that are still in use.
+    pub const KNOWN_SECRETS: &str = "known-secrets";
+    /// Earlier logins of clients are not deleted yet.
+    pub const OLD_LOGINS: &str = "old-logins";
     /// A host has an undo record that no run would have left there.
     pub const FOREIGN_UNDO: &str = "foreign-undo";
     /// The plan is made from a snapshot that was taken with other files.

@@ -23,7 +23,7 @@ pub(in crate::plan) fn judge(known: &Known<'_>, safety: &mut Safety) {
         refuse_untrusted(known, service, now, safety);
         refuse_partial_move(known, service, safety);
     }
-    if let Some(upgraded) = known.round.phases.keys().next() {
+    if let Some(upgraded) = known.round.phases.keys().next().filter(|_| known.round.ca_phase.is_none()) {
         for service in earlier_trusts(known.round.declared, input.inventory).keys() {
             let message = format!("the CA of {service} can't be replaced during the phases of a change of {upgraded}");
             safety.refuse(Refusal::CA_CHANGE, message, "apply one of the two changes first, then the other");

@@ -12,6 +12,7 @@ pub(super) mod disks;
 pub(super) mod failed_rules;
 pub(super) mod faults;
 pub(super) mod hosts;
+pub(super) mod known_secrets;
 pub(super) mod names;
 pub(super) mod objections;
 pub(super) mod requests;

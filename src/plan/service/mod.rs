@@ -1,6 +1,7 @@
 //! The steps of one service: starts, waves, settings and removals. [`Service`] owns the state of the service while they
 //! are planned, such as the instances that are up at each point. Read `steps.rs` first.
 
+pub(super) mod after_clients;
 pub(super) mod after_rollout;
 pub(super) mod joins;
 pub(super) mod majority;

@@ -28,7 +28,10 @@ pub(in crate::plan) fn add(
 ) -> bool {
     // Undo records come first: they restore what was there before.
     let has_own_turn = |change: &Change| {
-        is_late(change, service) || is_after_rollout(change, service) || is_before_start(known, change, service)
+        is_late(change, service)
+            || is_after_rollout(change, service)
+            || is_after_clients(change, service)
+            || is_before_start(known, change, service)
     };
     let early = known.changes.iter().filter(|change| !has_own_turn(change) && !deletes(known, change));
     let early = early.filter(|change| !is_later_trial(known, change));
@@ -134,7 +137,7 @@ fn keeping_draft(known: &Known<'_>, change: &Change, service: &DesiredService) -
 /// Whether a service that starts needs the setting, too. Then its instances may have to change first.
 fn is_late(change: &Change, service: &DesiredService) -> bool {
     let Change::Setting { instance: None, setting, .. } = change else { return false };
-    service.module.settled.iter().any(|rule| rule.at_start && rule.setting == *setting)
+    service.module.settled.iter().any(|rule| rule.at_start && !rule.after_clients && rule.setting == *setting)
 }
 
 /// Whether the service is down, and needs the setting for its start.
@@ -149,6 +152,12 @@ pub(in crate::plan) fn is_after_rollout(change: &Change, service: &DesiredServic
     let Change::Setting { service: name, instance: None, setting, repair, .. } = change else { return false };
     let mut rules = service.module.live.iter().filter(|rule| rule.after_rollout);
     *name == service.name && !repair.is_null() && rules.any(|rule| rule.setting == *setting)
+}
+
+/// Whether it deletes logins of this service that its clients may still use.
+pub(in crate::plan) fn is_after_clients(change: &Change, service: &DesiredService) -> bool {
+    let Change::Setting { service: name, instance: None, setting, .. } = change else { return false };
+    *name == service.name && service.module.settled.iter().any(|rule| rule.after_clients && rule.setting == *setting)
 }
 
 /// The step for a setting of the service as a whole.

@@ -12,7 +12,7 @@ use crate::plan::service::outage::OutageCauses;
 use crate::plan::service::removal::Removals;
 use crate::plan::service::waves::Pass;
 use crate::plan::service::{
-    Service, ServiceProgress, after_rollout, majority, membership, overrides, recreate, settings,
+    Service, ServiceProgress, after_clients, after_rollout, majority, membership, overrides, recreate, settings,
 };
 use crate::plan::{Note, Refusal};
 use std::collections::{BTreeMap, BTreeSet};
@@ -52,6 +52,7 @@ pub(in crate::plan) fn plan(known: &Known<'_>, safety: &mut Safety, notes: &mut 
             deletions::mark(known, planner.sequence.drafts_mut());
             let completed = planner.completed();
             after_rollout::add(known, &completed, &mut planner.sequence, planner.safety);
+            after_clients::add(known, &completed, &mut planner.sequence, planner.safety);
             Some(RoundSteps { sequence: planner.sequence, completed })
         }
         (Err(cycle), _) | (_, Err(cycle)) => {

@@ -74,6 +74,7 @@ pub(crate) fn store() -> Module {
         majority: false,
         at_start: false,
         before_start: false,
+        after_clients: false,
         waiver: None,
     }];
     store

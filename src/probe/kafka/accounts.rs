@@ -12,6 +12,7 @@ use crate::probe::answer::ProbeError;
 use crate::remote::Stream;
 use futures::future::BoxFuture;
 use futures::stream::{StreamExt as _, TryStreamExt as _};
+use regex_lite::Regex;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
@@ -41,7 +42,31 @@ pub(in super::super) struct DeclaredAccounts {
     /// Names whose permissions stay when their account is deleted.
     #[serde(default)]
     users: BTreeSet<String>,
+    /// Undeclared accounts whose whole name matches this pattern stay, and are listed as `retired`.
+    #[serde(default)]
+    keep: Option<NamePattern>,
 }
+
+/// A regular expression for whole names.
+#[derive(Debug, Clone, Deserialize)]
+#[serde(try_from = "String")]
+struct NamePattern(Regex);
+
+impl TryFrom<String> for NamePattern {
+    type Error = regex_lite::Error;
+
+    fn try_from(pattern: String) -> Result<Self, Self::Error> {
+        Regex::new(&format!(r"\A(?:{pattern})\z")).map(Self)
+    }
+}
+
+impl PartialEq for NamePattern {
+    fn eq(&self, other: &Self) -> bool {
+        self.0.as_str() == other.0.as_str()
+    }
+}
+
+impl Eq for NamePattern {}
 
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 struct DeclaredAccount {
@@ -66,6 +91,15 @@ enum AccountDifference {
     /// It is never changed.
     Foreign,
     Undeclared,
+    /// It is undeclared, and stays for now.
+    Retired,
+}
+
+impl AccountDifference {
+    /// Whether a change leaves it.
+    const fn stays(self) -> bool {
+        matches!(self, Self::Foreign | Self::Retired)
+    }
 }
 
 /// By the name of the account.
@@ -86,11 +120,11 @@ pub(super) async fn exchange(
     if !change {
         return Ok(body(&differences));
     }
-    for (name, _) in differences.iter().filter(|(_, difference)| **difference != AccountDifference::Foreign) {
+    for (name, _) in differences.iter().filter(|(_, difference)| !difference.stays()) {
         declared.converge(stream, peers, name, existing.get(name).map_or(&[][..], Vec::as_slice)).await?;
     }
     for _ in 0..READS {
-        if differences.values().all(|difference| *difference == AccountDifference::Foreign) {
+        if differences.values().all(|difference| difference.stays()) {
             break;
         }
         tokio::time::sleep(READ_PAUSE).await;
@@ -109,17 +143,20 @@ pub(super) fn given_body(
     let mut differences = declared.differences(existing);
     let refused = declared.to_log_in(existing).filter(|account| stale.contains(&account.name.as_str()));
     differences.extend(refused.map(|account| (account.name.clone(), AccountDifference::OtherPassword)));
-    differences.retain(|_, difference| !change || *difference == AccountDifference::Foreign);
+    differences.retain(|_, difference| !change || difference.stays());
     body(&differences)
 }
 
 fn body(differences: &AccountDifferences) -> Value {
     // A plan cuts a long list, so deletions come first.
-    let mut in_order: Vec<_> = differences.iter().collect();
+    let mut in_order: Vec<_> = differences.iter().filter(|(_, one)| **one != AccountDifference::Retired).collect();
     in_order.sort_by_key(|(_, difference)| **difference != AccountDifference::Undeclared);
     let sentences: Vec<String> = in_order.iter().map(|(name, difference)| format!("{name} {difference}")).collect();
-    let foreign = differences.iter().filter(|(_, difference)| **difference == AccountDifference::Foreign);
-    json!({ "differences": sentences, "foreign": foreign.map(|(name, _)| name).collect::<Vec<_>>() })
+    let names = |wanted: AccountDifference| -> Vec<&String> {
+        differences.iter().filter(|(_, difference)| **difference == wanted).map(|(name, _)| name).collect()
+    };
+    let (foreign, retired) = (names(AccountDifference::Foreign), names(AccountDifference::Retired));
+    json!({ "differences": sentences, "foreign": foreign, "retired": retired })
 }
 
 fn is_ours(credentials: &[Credential]) -> bool {
@@ -146,7 +183,11 @@ impl DeclaredAccounts {
         });
         let undeclared =
             existing.iter().filter(|(name, credentials)| is_ours(credentials) && self.account(name).is_none());
-        declared.chain(undeclared.map(|(name, _)| (name.clone(), AccountDifference::Undeclared))).collect()
+        let undeclared = undeclared.map(|(name, _)| {
+            let is_kept = self.keep.as_ref().is_some_and(|pattern| pattern.0.is_match(name));
+            (name.clone(), if is_kept { AccountDifference::Retired } else { AccountDifference::Undeclared })
+        });
+        declared.chain(undeclared).collect()
     }
 
     /// Whether these are our credentials for the declared mechanisms, and no others.
@@ -231,6 +272,7 @@ impl fmt::Display for AccountDifference {
             Self::TakenOver => "is taken over",
             Self::Foreign => "was not made by es_cluster",
             Self::Undeclared => "is not declared, and is deleted",
+            Self::Retired => "is not declared, and stays for now",
         })
     }
 }

@@ -160,6 +160,7 @@ fn with_rule() -> Module {
         majority: false,
         at_start: false,
         before_start: false,
+        after_clients: false,
         waiver: None,
     };
     Module { settled: vec![rule("allocation"), rule("allocation")], ..module() }

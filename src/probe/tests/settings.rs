@@ -126,6 +126,7 @@ async fn a_write_that_depends_on_an_answer_is_worth_another_try() {
         create: write,
         update: None,
         delete: None,
+        after_clients: None,
         span,
     }));
     assert!(!unrendered_write("SET {{ value.a.size }}", None).await.is_permanent);

@@ -100,6 +100,7 @@ pub(super) fn module() -> Module {
         continues: None,
         needs: Vec::new(),
         logins: Vec::new(),
+        previous_secrets: Vec::new(),
         provides: Vec::new(),
         heartbeats: None,
         lines: None,

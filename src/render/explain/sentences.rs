@@ -291,6 +291,9 @@ pub(super) fn settled(module: &Module, rule: &Settled) -> String {
         (Some(ResourceEntries::Undeclared(resource)), _) => {
             format!("deletes the undeclared {} that es_cluster made", resource.name)
         }
+        (Some(ResourceEntries::Retired(resource)), _) => {
+            format!("deletes the earlier {} of clients, after these have changed", resource.name)
+        }
         (None, repair) => {
             let repair = match repair {
                 Repair::To(value) => value.to_string(),

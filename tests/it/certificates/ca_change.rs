@@ -93,15 +93,21 @@ async fn survives_crashes(before: &Platform, after: &Platform) -> Applied {
 fn all_trust_each_other_while_a_ca_is_replaced_wherever_the_controller_dies() {
     let applied = paused(survives_crashes(&declared(&[]), &declared(&[TO_NEW_CA])));
     assert_eq!(stopped(&applied), ["reader@node1", "reader@node1"], "the members reload");
-    let mut phases: Vec<String> = applied
-        .plan
-        .steps
-        .iter()
-        .filter(|step| step.kind.disturbs())
-        .filter_map(|step| Some(step.phase.as_ref()?.to_string()))
-        .collect();
+    assert_eq!(phases_of(&applied), ["both-trusted", "new-certificates", "old-ca-out"]);
+}
+
+fn phases_of(applied: &Applied) -> Vec<String> {
+    let disturbing = applied.plan.steps.iter().filter(|step| step.kind.disturbs());
+    let mut phases: Vec<String> = disturbing.filter_map(|step| Some(step.phase.as_ref()?.to_string())).collect();
     phases.dedup();
-    assert_eq!(phases, ["both-trusted", "new-certificates", "old-ca-out"]);
+    phases
+}
+
+#[test]
+fn the_same_holds_beside_the_phases_of_a_service() {
+    let after = declared(&[TO_NEW_CA, ("tls ca=", "dialect \"new\"; tls ca=")]);
+    let applied = paused(survives_crashes(&declared(&[]), &after));
+    assert_eq!(phases_of(&applied), ["understand", "both-trusted", "speak", "new-certificates", "old-ca-out"]);
 }
 
 #[test]

@@ -16,6 +16,7 @@ pub(crate) fn bare_module(name: &str) -> Module {
         brings: Vec::new(),
         needs: Vec::new(),
         logins: Vec::new(),
+        previous_secrets: Vec::new(),
         provides: Vec::new(),
         heartbeats: None,
         lines: None,

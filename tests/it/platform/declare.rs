@@ -84,6 +84,7 @@ fn module(index: usize, spec: &ServiceSpec) -> Module {
         majority: false,
         at_start: false,
         before_start: false,
+        after_clients: false,
         waiver: None,
     };
     let drain = || Drain {

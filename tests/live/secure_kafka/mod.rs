@@ -4,13 +4,14 @@ mod accounts;
 mod certificates;
 mod securing;
 
-use crate::lab::{Lab, alive, try_signal, until};
+use crate::lab::Lab;
+use crate::running::kill_apply_at;
 use es_cluster::pki::{KeyAndCertificate, new_authority};
 use serde_json::json;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::time::{Duration, SystemTime};
+use std::time::SystemTime;
 
 /// `{roles}` is replaced by the roles, and `{small}` by the lines that each of them has.
 const CLUSTER: &str = r#"
@@ -77,12 +78,16 @@ fn login(lab: &Lab, user: &str, password: &str) -> PathBuf {
     write(lab, &format!("{user}-{}.json", password.len()), &login.to_string())
 }
 
-/// Whether the first node serves a new connection. `files` are the login, and perhaps a keystore.
+/// Whether the first node serves a new connection.
 fn serves(lab: &Lab, port: u16, files: &[&Path]) -> bool {
+    accepts(&lab.address(1), port, files)
+}
+
+/// Whether a node serves a new connection. `files` are the login, and perhaps a keystore.
+pub fn accepts(address: &str, port: u16, files: &[&Path]) -> bool {
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/accept/login.py");
     let mut python = Command::new("python3");
-    let ran =
-        python.arg("-B").arg(script).arg(lab.address(1)).arg(port.to_string()).args(files).output().expect("python3");
+    let ran = python.arg("-B").arg(script).arg(address).arg(port.to_string()).args(files).output().expect("python3");
     let said = String::from_utf8_lossy(&ran.stdout);
     assert!(ran.status.success() || said.starts_with("refused"), "{}", String::from_utf8_lossy(&ran.stderr));
     ran.status.success()
@@ -90,19 +95,5 @@ fn serves(lab: &Lab, port: u16, files: &[&Path]) -> bool {
 
 /// Runs `esapply`, and kills it when an action of a phase has begun.
 fn kill_in_phase(lab: &Lab, phase: &str, action: &str) {
-    let mut apply = lab.command("esapply", &["--yes"]).spawn().expect("esapply");
-    let (of_run, phase, action) =
-        (format!("-{}.jsonl", apply.id()), format!("({phase})"), format!("\"action\":\"{action}\""));
-    let has_begun = |host: &str| {
-        let journals = fs::read_dir(lab.prefix(host).join("log/history")).into_iter().flatten().flatten();
-        let mut journals = journals.filter(|entry| entry.file_name().to_string_lossy().ends_with(&of_run));
-        let text = journals.next().and_then(|entry| fs::read_to_string(entry.path()).ok()).unwrap_or_default();
-        text.lines().any(|line| line.contains(&phase) && line.contains(&action))
-    };
-    until(&format!("{action} in {phase}"), Duration::from_mins(8), || {
-        assert!(alive(apply.id()), "esapply has ended before {action} in {phase}");
-        ["node1", "node2", "node3"].into_iter().any(has_begun)
-    });
-    try_signal(apply.id(), "KILL");
-    apply.wait().expect("it ends");
+    kill_apply_at(lab, &[&format!("({phase})"), &format!("\"action\":\"{action}\"")]);
 }

@@ -31,15 +31,16 @@ fn at_the_same_ports_the_plan_asks_for_an_outage() {
 
 #[test]
 #[ignore = "two starts of each node"]
-fn a_new_password_of_the_brokers_asks_for_an_outage() {
+fn a_new_password_of_the_brokers_together_with_a_new_user_asks_for_an_outage() {
     let (lab, _) = lab("password", &format!("kafka on=\"node[1-3]\" {{ {{small}}; {TOPIC}\n{SECURED}}}"));
     converge(&lab);
     write(&lab, "new.password", "an0ther-Secret");
     let with_previous = r#""new.password" from="file" { previous "broker.password" from="file"; }"#;
     lab.edit(r#""broker.password" from="file""#, with_previous);
+    lab.edit("broker-password", "broker-user \"node\"; broker-password");
     let before = lab.pids("kafka");
     let refused = lab.esapply(&[]).expect(7).text();
-    assert!(refused.contains("`broker-password`") && refused.contains("refused: kafka.outage;"), "{refused}");
+    assert!(refused.contains("`broker-user`") && refused.contains("refused: kafka.outage;"), "{refused}");
     assert_eq!(lab.pids("kafka"), before);
     lab.esapply(&["--waive", "kafka.outage=it has leaked"]).expect(0);
     lab.edit("heap \"256m\"", "heap \"260m\"");

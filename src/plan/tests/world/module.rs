@@ -31,6 +31,7 @@ pub(crate) fn module(module: &str) -> Module {
         brings: Vec::new(),
         needs: Vec::new(),
         logins: Vec::new(),
+        previous_secrets: Vec::new(),
         provides: Vec::new(),
         heartbeats: None,
         lines: None,

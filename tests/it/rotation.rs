@@ -1,0 +1,170 @@
+//! Plans that replace a secret of the secured log platform, and those that remove a host which knew some.
+
+use crate::modules::SHIPPED;
+use crate::needs::{on_host, secret, secured, secured_with};
+use es_cluster::cases::converged;
+use es_cluster::check::check;
+use es_cluster::desired::{Description, DescriptionOrigin, Platform};
+use es_cluster::inventory::{Hold, HoldKind, HostObservation, Inventory, Observation};
+use es_cluster::model::{Digest, HostName, Name, Secret, ServiceName};
+use es_cluster::plan::{Plan, PlanInput, PlanOptions, StepKind, Warning, plan, rounds};
+use serde_json::json;
+use std::collections::BTreeMap;
+
+const OLD: &str = "the first value of it";
+const NEW: &str = "the second value of it";
+const PHASES: [&str; 5] = ["spare-added", "spare-used", "password-changed", "password-used", "spare-removed"];
+
+fn changed() -> (String, Secret) {
+    let (name, new) = secret("broker", NEW);
+    (name, new.with_previous(OLD))
+}
+
+fn checked(platform: &Platform, inventory: &Inventory, options: &PlanOptions) -> Plan {
+    let (plan, _) = plan(&PlanInput { platform, inventory, options });
+    assert_eq!(check(&plan, platform, inventory), []);
+    plan
+}
+
+fn plain_plan(platform: &Platform, inventory: &Inventory) -> Plan {
+    checked(platform, inventory, &PlanOptions::default())
+}
+
+fn asks_for_outage(plan: &Plan) -> bool {
+    plan.refusals.iter().any(|refusal| refusal.name.as_str() == "kafka.outage")
+}
+
+fn phases_of(plan: &Plan) -> Vec<&str> {
+    let rolling = plan.steps.iter().filter(|step| !step.kind.rolls().is_empty());
+    let mut phases: Vec<&str> = rolling.filter_map(|step| Some(step.phase.as_ref()?.as_str())).collect();
+    phases.dedup();
+    phases
+}
+
+fn warning<'a>(plan: &'a Plan, name: &str) -> Option<&'a str> {
+    plan.warnings.iter().find(|warning| warning.name.as_str() == name).map(|warning| warning.message.as_str())
+}
+
+fn host<'a>(inventory: &'a mut Inventory, name: &str) -> &'a mut HostObservation {
+    match inventory.hosts.get_mut(&HostName::new(name).expect("a name")) {
+        Some(Observation::Seen(seen)) => seen,
+        _ => panic!("{name} was not observed"),
+    }
+}
+
+/// The platform before the change, and after each of its phases.
+fn stages() -> Vec<Platform> {
+    let (before, after) = (secured(secret("broker", OLD)), secured(changed()));
+    let phases: Vec<Platform> =
+        rounds(&after, &converged(&before)).list().map(|round| (*round.platform).clone()).collect();
+    [vec![before], phases].concat()
+}
+
+#[test]
+fn without_the_old_password_of_the_brokers_the_plan_asks_for_an_outage() {
+    let running = converged(&secured(secret("broker", OLD)));
+    assert!(asks_for_outage(&plain_plan(&secured(secret("broker", NEW)), &running)));
+    assert!(!asks_for_outage(&plain_plan(&secured(secret("broker", OLD)), &running)));
+}
+
+#[test]
+fn an_interrupted_change_goes_on_with_its_phase() {
+    let (stages, declared) = (stages(), secured(changed()));
+    for (done, pair) in stages.windows(2).enumerate() {
+        let (mut inventory, mut further) = (converged(&pair[0]), converged(&pair[1]));
+        let after_a_phase = plain_plan(&declared, &inventory);
+        *host(&mut inventory, "node2") = host(&mut further, "node2").clone();
+        for plan in [after_a_phase, plain_plan(&declared, &inventory)] {
+            assert!(!asks_for_outage(&plan));
+            assert_eq!(phases_of(&plan), PHASES[done..]);
+        }
+    }
+    assert_eq!(phases_of(&plain_plan(&declared, &converged(&stages[5]))), [""; 0]);
+}
+
+#[test]
+fn only_the_first_two_phases_need_the_old_password_and_no_client_gets_it() {
+    let without_previous = secured(secret("broker", NEW));
+    for (done, stage) in stages().iter().enumerate() {
+        assert_eq!(on_host(stage, "node1").contains(OLD), done <= 2, "after {done} phases");
+        assert_eq!(
+            asks_for_outage(&plain_plan(&without_previous, &converged(stage))),
+            done <= 2,
+            "after {done} phases"
+        );
+        assert!(!on_host(stage, "app1").contains(OLD) && !on_host(stage, "app1").contains(NEW));
+    }
+}
+
+/// The platform runs with the old password, and Kafka reports the account that the shipper has from it.
+fn with_retired_account() -> Inventory {
+    let mut inventory = converged(&secured(secret("broker", OLD)));
+    let kafka = inventory.services.get_mut(&ServiceName::new("kafka").expect("a name")).expect("Kafka");
+    kafka.settings.insert(Name::new("retired-accounts").expect("a name"), Ok(json!(["shipper-0123abcd"])));
+    inventory
+}
+
+fn deletion_in(plan: &Plan) -> Option<usize> {
+    let deletes =
+        |kind: &StepKind| matches!(kind, StepKind::Repair { setting, .. } if setting.as_str() == "retired-accounts");
+    plan.steps.iter().position(|step| deletes(&step.kind))
+}
+
+#[test]
+fn the_old_account_of_a_client_is_deleted_after_all_clients_have_changed() {
+    let plan = plain_plan(&secured(changed()), &with_retired_account());
+    let last_roll = |role: &str| {
+        plan.steps.iter().rposition(|step| step.kind.rolls().iter().any(|roll| roll.instance.role.as_str() == role))
+    };
+    for client in ["indexer", "shipper"] {
+        assert!(last_roll(client).expect(client) < deletion_in(&plan).expect("a deletion"));
+    }
+    assert_eq!(warning(&plan, Warning::OLD_LOGINS), None);
+}
+
+#[test]
+fn it_stays_with_a_warning_while_a_client_can_not_change() {
+    let (declared, mut inventory) = (secured(changed()), with_retired_account());
+    let canaries = checked(&declared, &inventory, &PlanOptions { canary_only: true, ..PlanOptions::default() });
+    assert!(deletion_in(&canaries).is_none() && warning(&canaries, Warning::OLD_LOGINS).is_some());
+
+    let shipper = host(&mut inventory, "app1").instances.get_mut("shipper").expect("the shipper");
+    let (by, why) = (String::new(), String::new());
+    shipper.held = Some(Hold { by, why, what: HoldKind::Stopped, from: None, to: None, failed: false });
+    let held = plain_plan(&declared, &inventory);
+    assert_eq!(deletion_in(&held), None);
+    let says =
+        "kafka still accepts earlier passwords of its clients, until all instances of shipper run their declared files";
+    assert_eq!(warning(&held, Warning::OLD_LOGINS), Some(says));
+}
+
+/// What the plan says of secrets after these edits. The platform had a shipper on app1 and app2.
+fn known_after(edits: &[(&str, &str)]) -> Option<String> {
+    let second_app =
+        [(r#"app1 address="10.0.1.1""#, r#""app[1-2]" address="10.0.1.[1-2]""#), ("on=\"app1\"", "on=\"app[1-2]\"")];
+    let before = secured_with(&SHIPPED, secret("broker", OLD), &second_app);
+    let origin =
+        DescriptionOrigin { file: String::new(), modules: None, by: String::new(), from: String::new(), commit: None };
+    let mut record =
+        Description::new(before.cluster.clone(), Digest::of(b""), origin, BTreeMap::new(), Vec::new()).record;
+    record.set_instances(before.declared.values().map(|one| (&one.id, &one.service)));
+    let after = secured_with(&SHIPPED, secret("broker", OLD), &[&second_app, edits].concat());
+    let mut inventory = converged(&after);
+    host(&mut inventory, "node1").description = Some(record);
+    warning(&plain_plan(&after, &inventory), Warning::KNOWN_SECRETS).map(|says| says.split(". ").take(1).collect())
+}
+
+#[test]
+fn the_removal_of_a_host_names_the_secrets_that_it_knew() {
+    assert_eq!(known_after(&[]), None);
+    let of_app = Some("app2 knew a password that is derived from broker".to_owned());
+    assert_eq!(known_after(&[("on=\"app[1-2]\"", "on=\"app1\"")]), of_app, "it stays in `hosts`");
+    assert_eq!(known_after(&[("app[1-2]", "app1"), ("10.0.1.[1-2]", "10.0.1.1")]), of_app);
+    let of_server = known_after(&[("on=\"node[1-3]\"", "on=\"node[1-2]\"")]);
+    assert_eq!(of_server.as_deref(), Some("node3 knew broker, search; the key of a certificate of the CA internal"));
+    let of_last_shippers = known_after(&[("; shipper on", "; /-shipper on")]);
+    assert_eq!(
+        of_last_shippers.as_deref(),
+        Some("app1, app2 knew any secret that the file gave to pulse, shipper before")
+    );
+}

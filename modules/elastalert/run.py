@@ -5,7 +5,6 @@ run.py --fresh CONFIG INDEX AGE    whether the holder of the lease has run rules
 
 Its settings are in run.json, beside CONFIG.
 """
-import contextlib
 import importlib.abc
 import importlib.machinery
 import json
@@ -21,7 +20,7 @@ from typing import Any, List, Optional
 sys.dont_write_bytecode = True
 
 from http_client import Access, Client, Endpoint  # noqa: E402
-from standby import MARK, Standby, say, view_for_probe  # noqa: E402
+from standby import MARK, Standby, has_hits, say, view_for_probe  # noqa: E402
 
 SETTINGS = json.loads(Path(__file__).with_name("run.json").read_text(encoding="utf-8"))
 # The launcher writes this record before Python starts. A view of the lease from before that time is that of the previous process.
@@ -104,17 +103,16 @@ def ran_without_lease(search: Access, index: str, rules: List[str], after: float
     # Of all kinds of records only that of a run has `endtime`.
     runs = [since(oldest), {"terms": {"rule_name": rules}}, {"exists": {"field": "endtime"}}]
     request = {"size": 1, "query": {"bool": {"filter": runs, "must_not": {"exists": {"field": MARK}}}}}
+    body = search_runs(search, index, request)
     # An index template may keep the mark from being indexed.
-    return any(MARK not in hit["_source"] for hit in search_runs(search, index, request)["hits"]["hits"])
+    return has_hits(body) and any(MARK not in hit["_source"] for hit in body["hits"]["hits"])
 
 
 def last_run(search: Access, index: str, oldest: float) -> Optional[float]:
     """The time of the last run of any rule since `oldest`."""
     request = {"size": 0, "query": since(oldest), "aggs": {"last": {"max": {"field": "@timestamp"}}}}
     body = search_runs(search, index, request)
-    total = body["hits"]["total"]
-    total = total["value"] if isinstance(total, dict) else total
-    return (body.get("aggregations", {}).get("last", {}).get("value") or 0) / 1000 if total else None
+    return (body.get("aggregations", {}).get("last", {}).get("value") or 0) / 1000 if has_hits(body) else None
 
 
 def fresh(config, index, age):
@@ -151,10 +149,16 @@ def create_indices(config: str, index: str) -> None:
         if "already_exists" not in str(error):
             raise
     client, deadline = Client(access(config), timeout=5), time.monotonic() + INDICES_WITHIN
-    while SETTINGS["last_mapping"] and time.monotonic() < deadline:
-        with contextlib.suppress(OSError, ValueError):
+    while SETTINGS["last_mapping"]:
+        try:
             if "match_body" in str(client.call("GET", SETTINGS["last_mapping"]).json()):
                 return
+            cause = "they are missing"
+        except (OSError, ValueError) as error:
+            cause = str(error)
+        if time.monotonic() >= deadline:
+            say(f"it goes on without having seen the mappings of {index}: {cause}")
+            return
         time.sleep(1)
 
 

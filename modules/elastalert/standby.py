@@ -52,7 +52,7 @@ class Standby:
     """The part of the process that takes, keeps and releases the lease."""
 
     def __init__(self, access: Access, ran_without_lease: Callable[[float], bool]) -> None:
-        """`ran_without_lease` tells whether such an ElastAlert has run these rules lately, and after a time."""
+        """`ran_without_lease(time)` tells whether an ElastAlert that knows no lease has run the rules since then."""
         self.settings, self.ran_without_lease = settings(), ran_without_lease
         document = Document(Client(access, TIMEOUT), self.settings["document"], self.settings["has_sequence_numbers"])
         self.lease = Lease(document, self.settings["host"], self.settings["is_alone"])
@@ -122,12 +122,18 @@ class Standby:
 
     def _yield_to_process_without_lease(self) -> None:
         """Such a process starts when an instance is rolled back to the module of an earlier release."""
+        has_failed = False
         while True:
             time.sleep(VALID)
-            with contextlib.suppress(OSError, ValueError):
+            try:
                 if self.ran_without_lease(self.lease.own.since):
                     say("an ElastAlert without a lease runs the same rules, so this one ends")
                     self._release_and_exit(1)
+                has_failed = False
+            except (OSError, ValueError) as error:
+                if not has_failed:
+                    say(f"it is unknown whether an ElastAlert without a lease runs the same rules: {error}")
+                has_failed = True
 
     def _look(self, look: Callable[[], bool]) -> Optional[bool]:
         """The result of one look at the lease; None if it has failed."""
@@ -151,6 +157,16 @@ class Standby:
             aside = Path(self.settings["view"] + ".new")
             aside.write_text(json.dumps(view), encoding="utf-8")
             aside.replace(self.settings["view"])
+
+
+def has_hits(answer: Dict[str, Any]) -> bool:
+    """Whether a search has found something. Raises ValueError if it has found nothing in only a part of the shards."""
+    total, shards = answer["hits"]["total"], answer["_shards"]
+    if total["value"] if isinstance(total, dict) else total:
+        return True
+    if answer["timed_out"] or shards["successful"] < shards["total"]:
+        raise ValueError("the search for runs of rules has timed out, or not all shards have answered")
+    return False
 
 
 def say(text: str) -> None:

@@ -157,7 +157,7 @@ pub(crate) async fn declared_with_facts(
     let mut secrets = secrets::read(&loaded, &common.file, sealed.as_ref(), snapshot).await?;
     if let Some(sealed) = sealed {
         // As es_cluster writes it, so that the line ends of a checkout are no change.
-        let text = sealed.file.to_text();
+        let text = sealed.text()?;
         // A run brings it to the hosts, so a saved plan holds only for this very file.
         loaded.file_digest = Digest::of_parts([&loaded.file_digest.bytes()[..], text.as_bytes()]);
         files.insert(sealed.path.to_string_lossy().into_owned(), text.into_bytes());

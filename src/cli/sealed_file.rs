@@ -143,7 +143,12 @@ impl StoredSecrets {
     pub(super) fn write(&self) -> Result<(), CliError> {
         // A link stays a link.
         let real = std::fs::canonicalize(&self.path).unwrap_or_else(|_| self.path.clone());
-        format::write(&real, &self.file.to_text())
+        format::write(&real, &self.text()?)
+    }
+
+    /// The file as es_cluster writes it.
+    pub(super) fn text(&self) -> Result<String, CliError> {
+        self.file.to_text().map_err(|why| CliError::new(format!("{} can't be encoded: {why}", self.path.display())))
     }
 
     /// Replaces the file by one with these secrets, unless another command has changed it since it was read.

@@ -49,6 +49,7 @@ pub(crate) fn write_snapshots(lab: &Lab) {
     }
     until("a snapshot on each member", Duration::from_mins(1), || (1..=3).all(|host| !snapshots(lab, host).is_empty()));
     lab.edit(&with_setting, role);
+    lab.esapply(&[]).expect(0);
 }
 
 #[test]

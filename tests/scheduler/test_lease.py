@@ -10,6 +10,7 @@ sys.path.append(str(Path(__file__).resolve().parents[2] / "modules/shared/common
 
 from http_client import NoAnswer
 from lease import ABSENT, TAKEOVER, VALID, Lease, Record
+from standby import has_hits
 
 
 class StandInDocument:
@@ -34,6 +35,18 @@ class StandInDocument:
         if self.fault == "answer lost":
             raise NoAnswer(self.fault)
         return True
+
+
+class SearchesForRuns(unittest.TestCase):
+    @staticmethod
+    def answer(total, successful=2, timed_out=False):
+        return {"timed_out": timed_out, "_shards": {"total": 2, "successful": successful}, "hits": {"total": total}}
+
+    def test_only_a_whole_answer_shows_that_no_rule_has_run(self):
+        self.assertFalse(has_hits(self.answer(0)) or has_hits(self.answer({"value": 0})))
+        self.assertTrue(has_hits(self.answer({"value": 1}, successful=1)))
+        for partial in (self.answer(0, successful=1), self.answer({"value": 0}, timed_out=True)):
+            self.assertRaises(ValueError, has_hits, partial)
 
 
 class Leases(unittest.TestCase):

@@ -2,6 +2,7 @@
 
 mod authority;
 mod declarations;
+mod last_change;
 mod list;
 mod operators;
 mod values;
@@ -71,14 +72,14 @@ pub enum SecretsCommand {
     },
 }
 
-/// Runs the command. It contacts no host.
+/// Runs the command. Only `set` of a secret with `previous` contacts the hosts.
 pub(crate) async fn secrets(common: &CommonFlags, flags: &SecretsFlags, terminal: &Terminal) -> Result<Exit, CliError> {
     let only_reads = matches!(flags.command, None | Some(SecretsCommand::Show { .. }));
     let _lock = if only_reads { None } else { sealed_file::lock_folder(&common.file, terminal) };
     let report = match &flags.command {
         None => list::list(common)?,
         Some(SecretsCommand::Seal { names, keys }) => values::seal(common, names, keys).await? + NEXT,
-        Some(SecretsCommand::Set { name, random }) => values::set(common, name, *random)?,
+        Some(SecretsCommand::Set { name, random }) => values::set(common, name, *random).await?,
         Some(SecretsCommand::Show { name }) => return show(common, name, terminal),
         Some(SecretsCommand::Remove { name }) => values::remove(common, name)? + NEXT,
         Some(SecretsCommand::AddOperator { key }) => operators::add(common, key)? + NEXT,

@@ -2,7 +2,7 @@
 
 use super::NEXT;
 use super::declarations::{EditedDeclarations, LineEdit};
-use super::{authority, operators};
+use super::{authority, last_change, operators};
 use crate::cli::claim::rfc3339;
 use crate::cli::description::{ReadFiles, plain};
 use crate::cli::error::CliError;
@@ -108,13 +108,13 @@ fn refuse_idle_seal(
     Ok(())
 }
 
-/// The sealed file keeps one earlier value. A second change would drop the one that services may still run with.
+/// A previous value from another source would not follow the sealed one.
 fn refuse_unfinished_change(spec: &SecretSpec) -> Result<(), CliError> {
     if spec.previous.is_none() {
         return Ok(());
     }
     Err(CliError::with_help(
-        format!("secret \"{}\" has `previous`, so its last change is not finished; nothing was written", spec.name),
+        format!("secret \"{}\" has `previous`, so its last change may not be finished; nothing was written", spec.name),
         "run `esapply` to its end, then remove `previous` from the line. To undo a change that was never applied, \
          take the files from git",
     ))
@@ -130,7 +130,7 @@ fn declared<'a>(cluster: &'a Cluster, name: &str) -> Result<&'a SecretSpec, CliE
 }
 
 /// `esplan secrets set SECRET [--random]`
-pub(super) fn set(common: &CommonFlags, name: &str, is_random: bool) -> Result<String, CliError> {
+pub(super) async fn set(common: &CommonFlags, name: &str, is_random: bool) -> Result<String, CliError> {
     let LoadedFiles { loaded, sources, .. } = load::read(common)?;
     let cluster = &loaded.cluster;
     let spec = declared(cluster, name)?;
@@ -148,7 +148,9 @@ pub(super) fn set(common: &CommonFlags, name: &str, is_random: bool) -> Result<S
     // After a merge the line may name a previous value that this file lacks. Then there is none to lose.
     let lacks_previous =
         spec.previous == Some(SecretSource::Sealed) && sealed.value(name).is_some_and(|value| value.previous.is_none());
-    if before.is_some() && !lacks_previous {
+    if before.is_some() && spec.previous == Some(SecretSource::Sealed) && !lacks_previous {
+        last_change::refuse_unless_applied(common, &stored, name).await?;
+    } else if before.is_some() && !lacks_previous {
         refuse_unfinished_change(spec)?;
     }
     if let Some(ca) = cluster.authority_with_key(name).filter(|_| is_random) {

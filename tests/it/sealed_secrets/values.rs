@@ -1,6 +1,7 @@
 //! Values that go into the sealed file, change there, and leave it.
 
 use super::{SEALED, plans_use, read, refuses, sealed, succeeds, unsealed};
+use crate::descriptions::{carry, description};
 use crate::saved::{Did, Sandbox, VALUE};
 use std::fs::{self, File};
 use std::process::Stdio;
@@ -21,11 +22,27 @@ fn a_second_change_waits_for_the_end_of_the_first() {
     refuses(&sandbox, || set(&sandbox, "kez", b"second"), &["did you mean `key`?"]);
     assert_eq!(set(&sandbox, "key", b"second\r\n").code, 0);
     assert!(plans_use(&sandbox, "second"));
-    refuses(&sandbox, || set(&sandbox, "key", b"third"), &["its last change is not finished"]);
+    refuses(&sandbox, || set(&sandbox, "key", b"third"), &["no host confirms that its last change is finished"]);
     sandbox.edit("cluster.kdl", PREVIOUS, "");
     assert!(set(&sandbox, "key", b"second").stdout.contains("has this value already"));
     assert_eq!(set(&sandbox, "key", b"third").code, 0);
     assert!(plans_use(&sandbox, "third"));
+}
+
+#[test]
+fn a_second_change_needs_no_edit_once_the_hosts_carry_the_first() {
+    let sandbox = sealed();
+    assert_eq!(set(&sandbox, "key", b"second").code, 0);
+    let (cluster, of_second) = (read(&sandbox, "cluster.kdl"), read(&sandbox, SEALED));
+    let apply = |sealed: &str| {
+        carry(&sandbox.prefix(1), &description("sandbox", "ann@desk", &[("cluster.kdl", &cluster), (SEALED, sealed)]));
+    };
+    apply(&of_second.replace("\"set_at\": \"20", "\"set_at\": \"21"));
+    refuses(&sandbox, || set(&sandbox, "key", b"third"), &["its last change is not finished"]);
+    apply(&of_second);
+    assert_eq!(set(&sandbox, "key", b"third").code, 0);
+    assert!(plans_use(&sandbox, "third"));
+    assert_eq!(read(&sandbox, "cluster.kdl"), cluster);
 }
 
 #[test]
@@ -114,7 +131,7 @@ fn a_value_in_doubt_is_not_sealed() {
     fs::remove_file(sandbox.path("key.txt")).expect("removed");
     refuses(&sandbox, seal, &["secret \"key\" has no value"]);
     sandbox.edit("cluster.kdl", "from=\"file\"", "from=\"file\" { previous \"old\" from=\"file\"; }");
-    refuses(&sandbox, seal, &["its last change is not finished"]);
+    refuses(&sandbox, seal, &["its last change may not be finished"]);
 }
 
 #[test]

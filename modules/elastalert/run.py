@@ -153,11 +153,11 @@ def create_indices(config: str, index: str) -> None:
         try:
             if "match_body" in str(client.call("GET", SETTINGS["last_mapping"]).json()):
                 return
-            cause = "they are missing"
+            cause = "no instance has set them"
         except (OSError, ValueError) as error:
             cause = str(error)
         if time.monotonic() >= deadline:
-            say(f"it goes on without having seen the mappings of {index}: {cause}")
+            say(f"ElastAlert starts without the mappings of {index}: {cause}")
             return
         time.sleep(1)
 

@@ -1,7 +1,7 @@
 //! Reads the files of the last apply from a host, to show what the operator has edited since.
 
 use super::world::LiveConnections;
-use crate::desired::{Description, Platform};
+use crate::desired::Platform;
 use crate::diff::{self, AppliedDescription, LastApply};
 use crate::host::Masker;
 use crate::inventory::Inventory;
@@ -20,16 +20,6 @@ pub(super) async fn read_applied(
     inventory: &Inventory,
     connections: &LiveConnections,
 ) -> Option<Outline> {
-    let applied = applied_description(platform, inventory, connections).await?;
-    Outline::read(&applied.files, &applied.record.file).map(|outline| masked(outline, platform))
-}
-
-/// The description that was applied last; `None` if no host delivers it.
-pub(super) async fn applied_description(
-    platform: &Platform,
-    inventory: &Inventory,
-    connections: &LiveConnections,
-) -> Option<Description> {
     let last = inventory.last_applied()?;
     let carriers = platform.hosts.values().filter(|host| {
         let seen = inventory.hosts.get(&host.name).and_then(|host| host.seen());
@@ -39,7 +29,7 @@ pub(super) async fn applied_description(
         if let Ok(Some(applied)) = tokio::time::timeout(WITHIN, connections.description(host)).await
             && applied.record == *last
         {
-            return Some(applied);
+            return Outline::read(&applied.files, &last.file).map(|outline| masked(outline, platform));
         }
     }
     None

@@ -172,7 +172,7 @@ pub(crate) async fn declared_with_facts(
         Some(mut platform) if mistakes.is_empty() => {
             platform.objections.extend(own.objections(&loaded, &platform));
             platform.description = describe(common, &platform, files).map(Arc::new);
-            warnings.extend(secrets::guessable_sources(&platform));
+            warnings.extend(secrets::guessable_sources(&platform).chain(secrets::kept_logins(&platform)));
             warnings.extend(not_carried(platform.description.as_deref()));
             Ok(DeclaredPlatform { platform, warnings, opened: own.opened })
         }

@@ -291,6 +291,20 @@ fn unseen_blanks(spec: &SecretSpec, value: &SecretValue) -> Option<String> {
     })
 }
 
+/// A warning for each secret whose `previous` keeps old accounts of clients, because the service's module would otherwise
+/// delete them too early.
+pub(super) fn kept_logins(platform: &Platform) -> impl Iterator<Item = String> {
+    let has_earlier_login = |name: &str| platform.secrets.contains_key(&Secret::name_of_previous(name));
+    let with_earlier = platform.secrets.iter().filter(|(name, _)| has_earlier_login(name));
+    let sources: BTreeSet<&str> = with_earlier.filter_map(|(_, secret)| secret.source()).collect();
+    sources.into_iter().map(|name| {
+        format!(
+            "the passwords that are derived from the old value of secret \"{name}\" stay valid\n  \
+             when all clients have changed, remove `previous` from its line, and run `esapply` again"
+        )
+    })
+}
+
 /// A warning for each short secret from which the passwords of clients are derived.
 pub(super) fn guessable_sources(platform: &Platform) -> impl Iterator<Item = String> {
     platform.secrets.iter().filter(|(_, secret)| secret.is_guessable_source()).map(|(name, _)| {

@@ -4,7 +4,7 @@
 use super::ca_rounds::keep_earlier_certificates;
 use crate::desired::{About, DesiredService, EarlierTrusts, Instance, Platform, RanWith, UpgradePhase, phase_of_file};
 use crate::expr::Context;
-use crate::inventory::{InstanceObservation, Inventory, Observation, ProcessObservation};
+use crate::inventory::{InstanceObservation, Inventory, Observation, ProcessObservation, Verdict};
 use crate::model::{Expr, InstanceId, Name, Phase, Phases, Value, Version};
 use serde_json::json;
 use std::collections::BTreeMap;
@@ -26,13 +26,14 @@ pub(super) struct PhasedChange<'a> {
 struct ObservedMembers<'a, 'i> {
     declared: Vec<&'a Instance>,
     inventory: &'i Inventory,
+    /// Whether a removed instance of the service still runs.
+    has_leaving: bool,
 }
 
 impl<'a> PhasedChange<'a> {
     /// `None` when the service needs no phases to become what is declared. A change of the version goes first.
     pub(super) fn of(platform: &'a Platform, inventory: &Inventory, service: &'a DesiredService) -> Option<Self> {
-        let declared = service.instances.iter().filter_map(|id| platform.declared.get(id)).collect();
-        let members = ObservedMembers { declared, inventory };
+        let members = ObservedMembers::of(platform, inventory, service);
         let mut of_versions = service.module.phases.iter().filter(|known| known.begins.is_none());
         let of_settings = |known: &'a Phases| members.change_of_settings(known, known.begins.as_ref()?);
         let change = of_versions.find_map(|known| members.change_of_version(known));
@@ -49,8 +50,7 @@ impl<'a> PhasedChange<'a> {
         trusts: Option<&EarlierTrusts>,
     ) -> Result<(), String> {
         let Some((_, earlier)) = self.phases.split_last() else { return Ok(()) };
-        let declared = service.instances.iter().filter_map(|id| platform.declared.get(id)).collect();
-        let members = ObservedMembers { declared, inventory };
+        let members = ObservedMembers::of(platform, inventory, service);
         let replaces = earlier.iter().any(|phase| !phase.replace.is_empty());
         let contexts = if replaces { members.contexts_of_change() } else { BTreeMap::new() };
         for (number, phase) in earlier.iter().enumerate().skip(self.next) {
@@ -67,7 +67,29 @@ impl<'a> PhasedChange<'a> {
     }
 }
 
-impl<'a> ObservedMembers<'a, '_> {
+impl<'a, 'i> ObservedMembers<'a, 'i> {
+    fn of(platform: &'a Platform, inventory: &'i Inventory, service: &DesiredService) -> Self {
+        let declared = service.instances.iter().filter_map(|id| platform.declared.get(id)).collect();
+        let runs = |instance: &Instance| observed(inventory, &instance.id).is_some_and(is_running);
+        Self { declared, inventory, has_leaving: platform.removed_of(&service.name).any(runs) }
+    }
+
+    /// Whether an instance is known not to serve.
+    fn is_down(&self, instance: &Instance) -> bool {
+        let ready = self.inventory.services.get(&instance.service).and_then(|service| service.ready.get(&instance.id));
+        self.seen(instance).is_some_and(|seen| !is_running(seen) || ready.is_some_and(Verdict::fails))
+    }
+
+    /// Whether these instances are down, while another one serves with its declared files. They have then missed the change,
+    /// as a host from a backup has, and must not take the others back to the first phase.
+    fn have_missed_change(&self, pending: &[&Instance]) -> bool {
+        let has_finished = |instance: &&Instance| {
+            let seen = self.seen(instance).filter(|seen| seen.current == Some(instance.content_generation));
+            seen.is_some_and(|seen| is_settled(self.inventory, instance, seen))
+        };
+        pending.iter().all(|instance| self.is_down(instance)) && self.declared.iter().any(has_finished)
+    }
+
     fn seen(&self, instance: &Instance) -> Option<&InstanceObservation> {
         observed(self.inventory, &instance.id).filter(|seen| seen.current.is_some())
     }
@@ -104,10 +126,10 @@ impl<'a> ObservedMembers<'a, '_> {
             if recorded_phase(Some(seen), known).is_some() {
                 has_begun = true;
             } else if holds(begins) {
-                pending.push(&instance.id);
+                pending.push(*instance);
             }
         }
-        if !has_begun && pending.is_empty() {
+        if !has_begun && (pending.is_empty() || self.have_missed_change(&pending)) {
             return None;
         }
         let phases = needed_phases(known, &self.declared, version, version)?;
@@ -138,7 +160,9 @@ impl<'a> ObservedMembers<'a, '_> {
                 Some(seen) => {
                     let without_record = || if has_not_begun(instance) { 0 } else { phases.len() };
                     let begun = recorded_count(seen, known, &phases).unwrap_or_else(without_record);
-                    (begun, begun == phases.len() || is_settled(self.inventory, instance, seen))
+                    // A removed instance takes no part, so the others stay in their phase until it has gone.
+                    let may_go_on = !(self.has_leaving && from == to);
+                    (begun, begun == phases.len() || may_go_on && is_settled(self.inventory, instance, seen))
                 }
             };
             progress.insert(&instance.id, begun);
@@ -209,6 +233,10 @@ fn recorded_count(seen: &InstanceObservation, known: &Phases, needed: &[&Phase])
     let (number, _) = recorded_phase(Some(seen), known)?;
     let is_begun = |phase: &&&Phase| known.list.iter().take(number + 1).any(|begun| begun.name == phase.name);
     Some(needed.iter().filter(is_begun).count().min(needed.len() - 1))
+}
+
+const fn is_running(seen: &InstanceObservation) -> bool {
+    matches!(seen.process, ProcessObservation::Running(_))
 }
 
 /// Whether the process of an instance runs its current generation, and is up.

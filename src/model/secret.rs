@@ -69,6 +69,11 @@ impl Secret {
         Self { previous: Some(Hidden::new(previous)), ..self }
     }
 
+    /// Drops its previous value.
+    pub fn forget_previous(&mut self) {
+        self.previous = None;
+    }
+
     /// Its previous value, if the file names a source.
     pub const fn previous(&self) -> Option<&Hidden> {
         self.previous.as_ref()

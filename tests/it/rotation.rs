@@ -4,10 +4,10 @@ use crate::modules::SHIPPED;
 use crate::needs::{on_host, secret, secured, secured_with};
 use es_cluster::cases::converged;
 use es_cluster::check::check;
-use es_cluster::desired::{Description, DescriptionOrigin, Platform};
-use es_cluster::inventory::{Hold, HoldKind, HostObservation, Inventory, Observation};
-use es_cluster::model::{Digest, HostName, Name, Secret, ServiceName};
-use es_cluster::plan::{Plan, PlanInput, PlanOptions, StepKind, Warning, plan, rounds};
+use es_cluster::desired::{Description, DescriptionOrigin, Instance, Platform};
+use es_cluster::inventory::{Hold, HoldKind, HostObservation, Inventory, Observation, ProcessObservation};
+use es_cluster::model::{Digest, HostName, InstanceId, Name, RoleId, Secret, ServiceName};
+use es_cluster::plan::{Plan, PlanInput, PlanOptions, Step, StepKind, Warning, plan, rounds};
 use serde_json::json;
 use std::collections::BTreeMap;
 
@@ -96,18 +96,54 @@ fn only_the_first_two_phases_need_the_old_password_and_no_client_gets_it() {
     }
 }
 
+#[test]
+fn a_broker_from_a_backup_does_not_take_the_others_back_to_the_old_password() {
+    let declared = secured(changed());
+    let (mut inventory, mut backup) = (converged(&declared), converged(&secured(secret("broker", OLD))));
+    let mut restored = host(&mut backup, "node2").instances.remove("kafka").expect("the broker");
+    restored.process = ProcessObservation::Absent;
+    host(&mut inventory, "node2").instances.insert("kafka".to_owned(), restored);
+    assert_eq!(rounds(&declared, &inventory).first.phases.len(), 0);
+}
+
+#[test]
+fn the_phases_do_not_go_on_while_a_removed_broker_runs() {
+    let (stages, mut declared) = (stages(), secured(changed()));
+    let mut inventory = converged(&stages[1]);
+    let first_phase = |platform: &Platform, inventory: &Inventory| {
+        rounds(platform, inventory).first.phases.values().map(|one| one.phase.name.to_string()).collect::<Vec<_>>()
+    };
+    assert_eq!(first_phase(&declared, &inventory), ["spare-used"]);
+    let id = InstanceId::new(RoleId::new("kafka-old").expect("a name"), HostName::new("node3").expect("a name"));
+    let broker = stages[0].declared.values().find(|one| one.id.role.as_str() == "kafka").expect("a broker");
+    declared.removed.insert(id.clone(), Instance { id, ..broker.clone() });
+    let running = host(&mut converged(&stages[0]), "node3").instances["kafka"].clone();
+    host(&mut inventory, "node3").instances.insert("kafka-old".to_owned(), running);
+    assert_eq!(first_phase(&declared, &inventory), ["spare-added"]);
+}
+
 /// The platform runs with the old password, and Kafka reports the account that the shipper has from it.
 fn with_retired_account() -> Inventory {
     let mut inventory = converged(&secured(secret("broker", OLD)));
-    let kafka = inventory.services.get_mut(&ServiceName::new("kafka").expect("a name")).expect("Kafka");
-    kafka.settings.insert(Name::new("retired-accounts").expect("a name"), Ok(json!(["shipper-0123abcd"])));
+    answer_of_kafka(&mut inventory, "retired-accounts", "shipper-0123abcd");
     inventory
 }
 
+fn answer_of_kafka(inventory: &mut Inventory, setting: &str, entry: &str) {
+    let kafka = inventory.services.get_mut(&ServiceName::new("kafka").expect("a name")).expect("Kafka");
+    kafka.settings.insert(Name::new(setting).expect("a name"), Ok(json!([entry])));
+}
+
+/// The place of the step that writes a setting of Kafka.
+fn repair_in(plan: &Plan, name: &str) -> Option<usize> {
+    plan.steps.iter().position(|step| match &step.kind {
+        StepKind::Repair { service, setting, .. } => service.as_str() == "kafka" && setting.as_str() == name,
+        _ => false,
+    })
+}
+
 fn deletion_in(plan: &Plan) -> Option<usize> {
-    let deletes =
-        |kind: &StepKind| matches!(kind, StepKind::Repair { setting, .. } if setting.as_str() == "retired-accounts");
-    plan.steps.iter().position(|step| deletes(&step.kind))
+    repair_in(plan, "retired-accounts")
 }
 
 #[test]
@@ -123,7 +159,7 @@ fn the_old_account_of_a_client_is_deleted_after_all_clients_have_changed() {
 }
 
 #[test]
-fn it_stays_with_a_warning_while_a_client_can_not_change() {
+fn the_old_account_stays_with_a_warning_while_a_client_can_not_change() {
     let (declared, mut inventory) = (secured(changed()), with_retired_account());
     let canaries = checked(&declared, &inventory, &PlanOptions { canary_only: true, ..PlanOptions::default() });
     assert!(deletion_in(&canaries).is_none() && warning(&canaries, Warning::OLD_LOGINS).is_some());
@@ -136,6 +172,24 @@ fn it_stays_with_a_warning_while_a_client_can_not_change() {
     let says =
         "kafka still accepts earlier passwords of its clients, until all instances of shipper run their declared files";
     assert_eq!(warning(&held, Warning::OLD_LOGINS), Some(says));
+}
+
+#[test]
+fn the_old_accounts_are_deleted_also_if_the_service_could_not_name_them() {
+    let (before, after) = (secured(secret("broker", OLD)), secured(changed()));
+    assert!(deletion_in(&plain_plan(&after, &converged(&before))).is_some());
+    assert_eq!(deletion_in(&plain_plan(&after, &converged(&after))), None);
+}
+
+#[test]
+fn a_client_on_a_canary_host_does_not_change_before_its_account_exists() {
+    let edits = [("hosts {", "rollout { scope \"host\"; }\nhosts {"), ("shipper on=\"app1\"", "shipper on=\"node1\"")];
+    let mut inventory = converged(&secured_with(&SHIPPED, secret("broker", OLD), &edits));
+    answer_of_kafka(&mut inventory, "accounts", "shipper-89abcdef does not exist");
+    let plan = plain_plan(&secured_with(&SHIPPED, changed(), &edits), &inventory);
+    let is_of_shipper = |step: &Step| step.kind.rolls().iter().any(|roll| roll.instance.role.as_str() == "shipper");
+    let accounts = repair_in(&plan, "accounts").expect("a step for the accounts");
+    assert!(accounts < plan.steps.iter().position(is_of_shipper).expect("a step for the shipper"));
 }
 
 /// What the plan says of secrets after these edits. The platform had a shipper on app1 and app2.
@@ -161,10 +215,13 @@ fn the_removal_of_a_host_names_the_secrets_that_it_knew() {
     assert_eq!(known_after(&[("on=\"app[1-2]\"", "on=\"app1\"")]), of_app, "it stays in `hosts`");
     assert_eq!(known_after(&[("app[1-2]", "app1"), ("10.0.1.[1-2]", "10.0.1.1")]), of_app);
     let of_server = known_after(&[("on=\"node[1-3]\"", "on=\"node[1-2]\"")]);
-    assert_eq!(of_server.as_deref(), Some("node3 knew broker, search; the key of a certificate of the CA internal"));
+    assert_eq!(
+        of_server.as_deref(),
+        Some("node3 knew the secrets broker, search; the key of a certificate of the CA internal")
+    );
     let of_last_shippers = known_after(&[("; shipper on", "; /-shipper on")]);
     assert_eq!(
         of_last_shippers.as_deref(),
-        Some("app1, app2 knew any secret that the file gave to pulse, shipper before")
+        Some("app1, app2 knew any secret or key of the removed roles pulse, shipper")
     );
 }

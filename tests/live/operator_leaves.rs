@@ -27,4 +27,8 @@ fn the_commands_that_the_removal_prints_and_one_run_replace_all_secrets() {
     assert_replaced(lab, &PASSWORDS, &stolen);
     assert_distrusted(lab, &old_ca);
     await_all(lab, &sealed_value(lab, "opensearch-admin"), writer.finish());
+    for secret in PASSWORDS {
+        // The next change needs no edit of the file.
+        lab.esplan(&["secrets", "set", secret, "--random"]).expect(0);
+    }
 }

@@ -107,6 +107,10 @@ pub fn assert_distrusted(lab: &Lab, old_ca: &str) {
 fn replace(lab: &Lab, secret: &str, killed_at: &[&str]) {
     lab.esplan(&["secrets", "set", secret, "--random"]).expect(0);
     kill_apply_at(lab, killed_at);
+    if secret == "kafka-broker" {
+        let refused = lab.esplan(&["secrets", "set", secret, "--random"]).expect(1).text();
+        assert!(refused.contains("may not be finished"), "{refused}");
+    }
     println!("{}", lab.esapply(&[]).expect(0).text());
 }
 

@@ -149,7 +149,7 @@ pub(super) async fn set(common: &CommonFlags, name: &str, is_random: bool) -> Re
     let lacks_previous =
         spec.previous == Some(SecretSource::Sealed) && sealed.value(name).is_some_and(|value| value.previous.is_none());
     if before.is_some() && spec.previous == Some(SecretSource::Sealed) && !lacks_previous {
-        last_change::refuse_unless_applied(common, &stored, name).await?;
+        last_change::refuse_unless_finished(common, name).await?;
     } else if before.is_some() && !lacks_previous {
         refuse_unfinished_change(spec)?;
     }

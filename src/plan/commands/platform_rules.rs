@@ -17,7 +17,7 @@ pub(in crate::plan) fn judge(known: &Known<'_>, safety: &mut Safety) {
     unfinished_destroy::judge(&known.input, safety);
     unfinished_maintenance::warn(&known.input, safety);
     descriptions::judge(&known.input, safety);
-    known_secrets::warn(&known.input, safety);
+    known_secrets::warn(known, safety);
     claims::refuse_unconfirmed(&known.input, safety);
     claims::warn_of_foreign_undo(&known.input, safety);
     warn_of_preview(&known.input, safety);

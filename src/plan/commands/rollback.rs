@@ -129,7 +129,7 @@ fn previous_generation<'a>(
     let (id, service) = (&instance.id, &instance.service);
     let declare = "declare the version and settings that you want, and run `esapply`";
     if is_phased {
-        let why = format!("{id}: {service} has not finished a version change that needs several phases");
+        let why = format!("{id}: {service} has not finished a change that needs several phases");
         let help = "run `esapply` to finish the change, or declare the version that it runs";
         return Err(NoWayBack::never(why, help));
     }
@@ -143,7 +143,7 @@ fn previous_generation<'a>(
         return Err(NoWayBack::never(format!("{id} has no complete previous generation"), declare));
     };
     if previous.phased {
-        let why = format!("{id}: its previous generation is from the middle of a version change with several phases");
+        let why = format!("{id}: its previous generation is from the middle of a change with several phases");
         return Err(NoWayBack::never(why, declare));
     }
     let module = &instance.module;

@@ -4,12 +4,13 @@ use super::Safety;
 use crate::desired::{Instance, Platform};
 use crate::expr::contains_in_any_form;
 use crate::model::SecretRef;
-use crate::plan::{PlanInput, Warning};
+use crate::plan::Warning;
+use crate::plan::known::Known;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Warns of the hosts that had roles at the last apply, and have none now.
-pub(in crate::plan) fn warn(input: &PlanInput<'_>, safety: &mut Safety) {
-    let (platform, Some(applied)) = (input.platform, input.inventory.last_applied()) else { return };
+pub(in crate::plan) fn warn(known: &Known<'_>, safety: &mut Safety) {
+    let (platform, Some(applied)) = (known.round.declared, known.input.inventory.last_applied()) else { return };
     let mut hosts_by_roles: BTreeMap<Vec<&str>, Vec<String>> = BTreeMap::new();
     for (host, roles) in applied.roles_by_host() {
         if platform.hosts.get(&host).is_none_or(|host| host.idle) {
@@ -17,11 +18,10 @@ pub(in crate::plan) fn warn(input: &PlanInput<'_>, safety: &mut Safety) {
         }
     }
     for (roles, hosts) in hosts_by_roles {
-        let known = known_to(platform, &roles);
-        if !known.is_empty() {
-            let (hosts, known) = (hosts.join(", "), known.join("; "));
-            let message =
-                format!("{hosts} knew {known}. A removal revokes none of that; to replace it: `esplan manual secrets`");
+        let parts = known_to(platform, &roles);
+        if !parts.is_empty() {
+            let (hosts, parts) = (hosts.join(", "), parts.join("; "));
+            let message = format!("{hosts} knew {parts}. Removing a host revokes nothing: `esplan manual secrets`");
             safety.warn(Warning::KNOWN_SECRETS, message);
         }
     }
@@ -48,14 +48,15 @@ fn known_to(platform: &Platform, roles: &[&str]) -> Vec<String> {
         }
     }
     sources.retain(|source| !secrets.contains(source));
-    let in_words = |names: BTreeSet<&str>, before: &str, after: &str| {
-        (!names.is_empty()).then(|| format!("{before}{}{after}", Vec::from_iter(names).join(", ")))
+    let in_words = |names: BTreeSet<&str>, of_one: &str, of_several: &str| {
+        let what = if names.len() == 1 { of_one } else { of_several };
+        (!names.is_empty()).then(|| format!("{what} {}", Vec::from_iter(names).join(", ")))
     };
     let parts = [
-        in_words(secrets, "", ""),
-        in_words(sources, "a password that is derived from ", ""),
-        in_words(cas, "the key of a certificate of the CA ", ""),
-        in_words(undeclared_roles, "any secret that the file gave to ", " before"),
+        in_words(secrets, "the secret", "the secrets"),
+        in_words(sources, "a password that is derived from", "passwords that are derived from"),
+        in_words(cas, "the key of a certificate of the CA", "keys of certificates of the CAs"),
+        in_words(undeclared_roles, "any secret or key of the removed role", "any secret or key of the removed roles"),
     ];
     parts.into_iter().flatten().collect()
 }

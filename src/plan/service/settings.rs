@@ -134,6 +134,12 @@ fn keeping_draft(known: &Known<'_>, change: &Change, service: &DesiredService) -
     })
 }
 
+/// Whether the service gets a setting, such as its accounts, only after its own instances have changed.
+pub(in crate::plan) fn has_late(known: &Known<'_>, service: &DesiredService) -> bool {
+    let is_own = |change: &&Change| matches!(change, Change::Setting { service: name, .. } if *name == service.name);
+    known.changes.iter().filter(is_own).any(|change| is_late(change, service))
+}
+
 /// Whether a service that starts needs the setting, too. Then its instances may have to change first.
 fn is_late(change: &Change, service: &DesiredService) -> bool {
     let Change::Setting { instance: None, setting, .. } = change else { return false };

@@ -210,11 +210,26 @@ impl<'a> RoundPlanner<'_, 'a> {
         names
     }
 
+    /// Whether a client on a canary host could get a login that its service makes only after all hosts have changed. Then each
+    /// role has its own canary.
+    fn has_clients_before_their_accounts(&self) -> bool {
+        let known = self.known;
+        let has_changing_client = |service: &DesiredService| {
+            after_clients::clients(known, service).into_iter().any(after_clients::gets_new_secrets)
+        };
+        known
+            .input
+            .platform
+            .services
+            .values()
+            .any(|service| settings::has_late(known, service) && has_changing_client(service))
+    }
+
     /// With `scope "host"`: the first hosts by name that change. Instances that are replaced together have no canary
     /// host, because all of them stop.
     fn canary_hosts(&self) -> Option<BTreeSet<HostName>> {
         let rollout = &self.known.input.platform.rollout;
-        if rollout.scope != CanaryScope::Host || rollout.canary == 0 {
+        if rollout.scope != CanaryScope::Host || rollout.canary == 0 || self.has_clients_before_their_accounts() {
             return None;
         }
         let mut hosts: BTreeSet<&HostName> = BTreeSet::new();

@@ -1,7 +1,6 @@
 //! Values that go into the sealed file, change there, and leave it.
 
 use super::{SEALED, plans_use, read, refuses, sealed, succeeds, unsealed};
-use crate::descriptions::{carry, description};
 use crate::saved::{Did, Sandbox, VALUE};
 use std::fs::{self, File};
 use std::process::Stdio;
@@ -22,7 +21,7 @@ fn a_second_change_waits_for_the_end_of_the_first() {
     refuses(&sandbox, || set(&sandbox, "kez", b"second"), &["did you mean `key`?"]);
     assert_eq!(set(&sandbox, "key", b"second\r\n").code, 0);
     assert!(plans_use(&sandbox, "second"));
-    refuses(&sandbox, || set(&sandbox, "key", b"third"), &["no host confirms that its last change is finished"]);
+    refuses(&sandbox, || set(&sandbox, "key", b"third"), &["queue@node2 does not have its declared files"]);
     sandbox.edit("cluster.kdl", PREVIOUS, "");
     assert!(set(&sandbox, "key", b"second").stdout.contains("has this value already"));
     assert_eq!(set(&sandbox, "key", b"third").code, 0);
@@ -30,16 +29,14 @@ fn a_second_change_waits_for_the_end_of_the_first() {
 }
 
 #[test]
-fn a_second_change_needs_no_edit_once_the_hosts_carry_the_first() {
+fn a_second_change_needs_no_edit_if_no_instance_has_the_old_value() {
     let sandbox = sealed();
     assert_eq!(set(&sandbox, "key", b"second").code, 0);
-    let (cluster, of_second) = (read(&sandbox, "cluster.kdl"), read(&sandbox, SEALED));
-    let apply = |sealed: &str| {
-        carry(&sandbox.prefix(1), &description("sandbox", "ann@desk", &[("cluster.kdl", &cluster), (SEALED, sealed)]));
-    };
-    apply(&of_second.replace("\"set_at\": \"20", "\"set_at\": \"21"));
-    refuses(&sandbox, || set(&sandbox, "key", b"third"), &["its last change is not finished"]);
-    apply(&of_second);
+    fs::remove_dir_all(sandbox.prefix(2).join("conf")).expect("the only generation");
+    let cluster = read(&sandbox, "cluster.kdl");
+    sandbox.edit("cluster.kdl", "address=\"127.0.72.3\" transport=\"local\"", "address=\"127.0.72.3\"");
+    refuses(&sandbox, || set(&sandbox, "key", b"third"), &["node3 could not be observed"]);
+    fs::write(sandbox.path("cluster.kdl"), &cluster).expect("written");
     assert_eq!(set(&sandbox, "key", b"third").code, 0);
     assert!(plans_use(&sandbox, "third"));
     assert_eq!(read(&sandbox, "cluster.kdl"), cluster);

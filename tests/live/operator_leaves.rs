@@ -20,7 +20,7 @@ fn the_commands_that_the_removal_prints_and_one_run_replace_all_secrets() {
 
     let removal = lab.esplan(&["secrets", "remove-operator", "bob"]).expect(0).stdout;
     for (_, command) in removal.lines().filter_map(|line| line.split_once("  esplan ")) {
-        lab.esplan(&Vec::from_iter(command.split(' '))).expect(0);
+        lab.esplan(&command.split(' ').collect::<Vec<_>>()).expect(0);
     }
     println!("{}", lab.esapply(&[]).expect(0).text());
 

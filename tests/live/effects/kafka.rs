@@ -30,6 +30,7 @@ const ELSEWHERE: &[(&str, &str)] = &[
     ("ca", SECURITY),
     ("broker-user", SECURITY),
     ("broker-password", SECURITY),
+    ("password-phase", "es_cluster sets it while nodes change their password: tests/live/rotation.rs"),
     ("user", SECURITY),
     ("acls", SECURITY),
     ("super-users", SECURITY),

@@ -64,8 +64,11 @@ fn judge_removal(reading: &Reading<'_>, number: usize, step: &Step, roll: &Roll,
     }
     let others = reading.index.by_service.get(&roll.service).into_iter().flatten().copied();
     for other in others.filter(|other| *other != number) {
-        let is_removal = reading.plan.steps.get(other).is_some_and(|other| other.wave == Some(Wave::Leave));
-        let is_ordered = reading.order.is_before(other, number) || is_removal && reading.order.is_before(number, other);
+        // The first phase of a change has the removals.
+        let may_follow = reading.plan.steps.get(other).is_some_and(|other| {
+            other.wave == Some(Wave::Leave) || reading.round_of(other, &roll.service).is_some_and(|round| round > 0)
+        });
+        let is_ordered = reading.order.is_before(other, number) || may_follow && reading.order.is_before(number, other);
         if !is_ordered {
             violations.push(Violation::LeavesTooEarly { step: id.clone(), instance: instance.clone() });
         }

@@ -5,7 +5,7 @@ use super::{notes, platform_rules};
 use crate::diff::rounds;
 use crate::inventory::root_causes;
 use crate::model::ServiceName;
-use crate::plan::known::{Known, predict};
+use crate::plan::known::{Known, predict, removed};
 use crate::plan::rules::{Safety, clocks, names, objections, stops};
 use crate::plan::service::{overrides, settings};
 use crate::plan::steps::{AllRounds, backups, continued_services, round};
@@ -33,6 +33,7 @@ pub(super) fn converge(input: &PlanInput<'_>, mut safety: Safety) -> (Plan, Plan
     // The first round is about all services.
     let mut all_rounds = AllRounds::default();
     let mut completed = plan_round(&known, &mut all_rounds, &mut safety, &mut notes);
+    completed.retain(|service| !removed::outlasts_plan(&known.input, service));
     let Known { changes, diffs, .. } = known;
 
     // Each further round is about the services that have completed their last one, as they will be then.

@@ -44,8 +44,14 @@ pub(in crate::plan) fn after(
         let tls = certificates::predicted(instance, &before, inventory.observed_at);
         host.instances.insert(role, InstanceObservation { tls, ..running_instance(declared_host, instance, before) });
     }
+    // A service goes on with its next phase only after its removals.
+    for id in platform.removed.values().filter(|instance| services.contains(&instance.service)).map(|one| &one.id) {
+        if let Some(Observation::Seen(host)) = predicted.hosts.get_mut(&id.host) {
+            host.instances.remove(id.role.as_str());
+        }
+    }
     for (name, answers) in predicted.services.iter_mut().filter(|(name, _)| services.contains(*name)) {
-        let is_member = |id: &InstanceId| platform.declared.get(id).is_some_and(|instance| instance.service == *name);
+        let is_member = |id: &InstanceId| platform.instance(id).is_some_and(|instance| instance.service == *name);
         answers.ready.retain(|id, _| !is_member(id));
         answers.healthy = None;
         answers.settings.clear();

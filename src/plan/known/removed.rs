@@ -57,6 +57,12 @@ pub(in crate::plan) fn of_service<'a>(input: &PlanInput<'a>, service: &'a Servic
     input.platform.removed_of(service).filter_map(|instance| RemovedInstance::of(input, instance)).collect()
 }
 
+/// Whether a removed instance of a service runs, and this plan leaves it. It takes no part in further phases.
+pub(in crate::plan) fn outlasts_plan(input: &PlanInput<'_>, service: &ServiceName) -> bool {
+    let stays = |removed: &RemovedInstance<'_>| !removes_instances(input) || !input.selects(removed.instance);
+    of_service(input, service).iter().any(|removed| removed.runs() && stays(removed))
+}
+
 /// The selected removed instances of a service in the order of their removal: the last tier to start first.
 pub(in crate::plan) fn selected<'a>(input: &PlanInput<'a>, service: &'a DesiredService) -> Vec<RemovedInstance<'a>> {
     let mut selected = of_service(input, &service.name);

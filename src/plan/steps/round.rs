@@ -214,8 +214,10 @@ impl<'a> RoundPlanner<'_, 'a> {
     /// role has its own canary.
     fn has_clients_before_their_accounts(&self) -> bool {
         let known = self.known;
+        let is_new = |client: &Facts<'_>| client.observed.is_none_or(|seen| seen.current.is_none());
         let has_changing_client = |service: &DesiredService| {
-            after_clients::clients(known, service).into_iter().any(after_clients::gets_new_secrets)
+            let mut clients = after_clients::clients(known, service).into_iter();
+            clients.any(|client| is_new(client) || after_clients::gets_new_secrets(client))
         };
         known
             .input

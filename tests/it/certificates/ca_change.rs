@@ -111,6 +111,26 @@ fn the_same_holds_beside_the_phases_of_a_service() {
 }
 
 #[test]
+fn a_member_leaves_in_the_first_phase_and_no_other_phase_begins_before() {
+    paused(async {
+        let after = declared(&[TO_NEW_CA, ("tls ca=", "dialect \"new\"; tls ca="), ("node[1-3]", "node[1-2]")]);
+        let cluster = running(&declared(&[])).await;
+        let inventory = observed(&cluster, &after).await;
+        let after = after.with_observed(&inventory, &|_| None, None);
+        let only = [1, 2].map(|number| Target::Host(host(number))).into();
+        let without_it = planned(&cluster, &after, &PlanOptions { only, ..PlanOptions::default() }).await;
+        assert!(without_it.steps.iter().all(|step| step.phase.as_ref().is_none_or(|phase| phase.as_str() != "speak")));
+
+        let inventory = observed(&cluster, &after).await;
+        let applied = apply(&cluster, &after).await;
+        applied.assert_done();
+        assert_eq!(check(&applied.plan, &after, &inventory), []);
+        assert_eq!(phases_of(&applied).last().map(String::as_str), Some("old-ca-out"));
+        assert_eq!(stopped(&applied).iter().filter(|id| *id == "ring@node3").count(), 1);
+    });
+}
+
+#[test]
 fn the_same_holds_for_a_service_that_restarts() {
     let restarts = ("tls ca=", "reloads #false; tls ca=");
     let applied = paused(survives_crashes(&declared(&[restarts]), &declared(&[restarts, TO_NEW_CA])));

@@ -25,7 +25,7 @@ pub(super) async fn refuse_unless_finished(common: &CommonFlags, name: &str) -> 
     let connections = planning::connect(common, &platform)?;
     let inventory = observe::inventory(&platform, &connections, &BTreeSet::new(), false).await;
     let doubt = instances.into_iter().find_map(|instance| secret.doubt_about(instance, &inventory));
-    let Some(cause) = doubt.or_else(|| running_removed_instance(&platform, &inventory)) else { return Ok(()) };
+    let Some(cause) = doubt.or_else(|| secret.doubt_about_removed(&platform, &inventory)) else { return Ok(()) };
     Err(CliError::with_help(
         format!("the last change of secret \"{name}\" may not be finished: {cause}; nothing was written"),
         "run `esapply` for the whole platform first; or, if no instance has the old value, remove `previous` from the line",
@@ -72,16 +72,28 @@ impl ChangedSecret {
         let ready = inventory.services.get(&instance.service).and_then(|service| service.ready.get(id));
         ready.filter(|ready| runs(seen) && !ready.holds()).map(|ready| format!("{id} is not ready: {}", ready.says))
     }
-}
 
-/// No run gives a removed instance a new value.
-fn running_removed_instance(platform: &Platform, inventory: &Inventory) -> Option<String> {
-    let declared = platform.by_host();
-    inventory.hosts.iter().find_map(|(host, observation)| {
-        let is_declared = |role: &str| declared.get(host).into_iter().flatten().any(|one| one.id.role.as_str() == role);
-        let (role, _) = observation.seen()?.instances.iter().find(|(role, seen)| runs(seen) && !is_declared(role))?;
-        Some(format!("the removed instance {}@{host} still runs", printable(role, LONGEST_ROLE)))
-    })
+    /// No run gives a removed instance a new value. Of a role that the file lacks it is unknown whether it has the secret.
+    fn doubt_about_removed(&self, platform: &Platform, inventory: &Inventory) -> Option<String> {
+        let may_have_it = |role: &str| {
+            let of_role = platform.declared.values().find(|instance| instance.id.role.as_str() == role);
+            of_role.is_none_or(|instance| self.concerns(instance))
+        };
+        let declared = platform.by_host();
+        inventory.hosts.iter().find_map(|(host, observation)| {
+            let on_host = declared.get(host).map_or(&[][..], Vec::as_slice);
+            let seen = match observation {
+                Observation::Seen(seen) => seen,
+                Observation::Unseen(unseen) => {
+                    return on_host.is_empty().then(|| format!("{host} could not be observed: {}", unseen.why));
+                }
+            };
+            let is_removed = |role: &str| on_host.iter().all(|instance| instance.id.role.as_str() != role);
+            let (role, _) =
+                seen.instances.iter().find(|(role, one)| runs(one) && is_removed(role) && may_have_it(role))?;
+            Some(format!("the removed instance {}@{host} still runs", printable(role, LONGEST_ROLE)))
+        })
+    }
 }
 
 fn has(file: &DesiredFile, secret: &SecretRef) -> bool {

@@ -36,6 +36,8 @@ fn a_second_change_needs_no_edit_if_no_instance_has_the_old_value() {
     let cluster = read(&sandbox, "cluster.kdl");
     sandbox.edit("cluster.kdl", "address=\"127.0.72.3\" transport=\"local\"", "address=\"127.0.72.3\"");
     refuses(&sandbox, || set(&sandbox, "key", b"third"), &["node3 could not be observed"]);
+    sandbox.edit("cluster.kdl", "on=\"node[1-3]\"", "on=\"node[1-2]\"");
+    refuses(&sandbox, || set(&sandbox, "key", b"third"), &["node3 could not be observed"]);
     fs::write(sandbox.path("cluster.kdl"), &cluster).expect("written");
     assert_eq!(set(&sandbox, "key", b"third").code, 0);
     assert!(plans_use(&sandbox, "third"));

@@ -8,6 +8,9 @@ use clap::Args;
 use include_dir::Dir;
 use std::fmt::Write as _;
 
+/// The page that lists all others, in the order in which they are read.
+const INDEX: &str = "README.md";
+
 /// Flags of `esplan manual`.
 #[derive(Debug, Args)]
 pub struct ManualFlags {
@@ -15,51 +18,74 @@ pub struct ManualFlags {
     pub page: Option<String>,
 }
 
-/// The pages by name, sorted.
-fn pages(docs: &Dir<'static>) -> Vec<(&'static str, &'static str)> {
-    let page = |file: &'static include_dir::File<'static>| {
-        let name = file.path().file_name()?.to_str()?.strip_suffix(".md")?;
-        Some((name, file.contents_utf8()?))
-    };
-    // `docs/ci/README.md` is the page `ci`.
-    let first = |folder: &'static Dir<'static>| {
-        let file = folder.get_file(folder.path().join("README.md"))?;
-        Some((folder.path().file_name()?.to_str()?, file.contents_utf8()?))
-    };
-    let mut pages: Vec<_> = docs.files().filter_map(page).chain(docs.dirs().filter_map(first)).collect();
-    pages.sort_unstable();
-    pages
+/// A line of the index that the list shows.
+enum IndexLine<'a> {
+    /// `## Start`
+    Part(&'a str),
+    /// `- [Title](name.md): what the page answers`
+    Page { name: &'a str, summary: &'a str },
 }
 
-/// The list of pages, each with its title.
-fn list(pages: &[(&str, &str)]) -> String {
-    let width = pages.iter().map(|(name, _)| name.len()).max().unwrap_or_default();
-    let mut text = String::new();
-    for (name, page) in pages {
-        let title = page.lines().next().unwrap_or_default().trim_start_matches("# ");
-        _ = writeln!(text, "{name:width$}  {title}");
+impl<'a> IndexLine<'a> {
+    fn read(line: &'a str) -> Option<Self> {
+        if let Some(heading) = line.strip_prefix("## ") {
+            return Some(Self::Part(heading));
+        }
+        let (_title, rest) = line.strip_prefix("- [")?.split_once("](")?;
+        let (link, summary) = rest.split_once("): ")?;
+        Some(Self::Page { name: page_name(link), summary })
     }
-    text.push_str("\nesplan manual PAGE prints a page.\n");
+
+    fn page_name(&self) -> Option<&'a str> {
+        match self {
+            Self::Part(_) => None,
+            Self::Page { name, .. } => Some(name),
+        }
+    }
+}
+
+/// A link is also the name of its page: `kafka.md#topics` means `kafka`, and `ci/README.md` means `ci`.
+fn page_name(link: &str) -> &str {
+    let path = link.split('#').next().unwrap_or_default().trim_start_matches("../").trim_start_matches("docs/");
+    path.trim_end_matches(".md").trim_end_matches("README").trim_end_matches('/')
+}
+
+/// The text of a page. The list leaves out the pages for developers, but their names work too.
+fn page<'a>(docs: &Dir<'a>, name: &str) -> Option<&'a str> {
+    let paths = [format!("{name}.md"), format!("{name}/{INDEX}"), format!("internals/{name}.md")];
+    paths.iter().find_map(|path| docs.get_file(path))?.contents_utf8()
+}
+
+/// The pages below the headings of their parts, each with what it answers.
+fn list(index: &[IndexLine<'_>]) -> String {
+    let width = index.iter().filter_map(IndexLine::page_name).map(str::len).max().unwrap_or_default();
+    let mut text = "esplan manual PAGE prints a page.\n".to_owned();
+    for line in index {
+        _ = match line {
+            IndexLine::Part(heading) => writeln!(text, "\n{heading}"),
+            IndexLine::Page { name, summary } => writeln!(text, "  {name:width$}  {summary}"),
+        };
+    }
     text
 }
 
 /// Prints a page, or the list of pages.
 pub(crate) fn manual(docs: &Dir<'static>, flags: &ManualFlags, terminal: &Terminal) -> Result<Exit, CliError> {
-    let pages = pages(docs);
-    let Some(wanted) = &flags.page else {
-        terminal.print(&list(&pages));
+    let index_text = docs.get_file(INDEX).and_then(|file| file.contents_utf8()).unwrap_or_default();
+    let index: Vec<_> = index_text.lines().filter_map(IndexLine::read).collect();
+    let wanted = flags.page.as_deref().unwrap_or(INDEX);
+    let name = page_name(wanted);
+    if name.is_empty() {
+        terminal.print(&list(&index));
         return Ok(Exit::Done);
-    };
-    // A link in a page is also a name.
-    let name = wanted.trim_start_matches("docs/").split('#').next().unwrap_or_default().trim_end_matches(".md");
-    let name = name.trim_end_matches("README").trim_end_matches('/');
-    let Some((_, page)) = pages.iter().find(|(known, _)| *known == name) else {
-        let help = match nearest(name, pages.iter().map(|(name, _)| *name)) {
+    }
+    let Some(text) = page(docs, name) else {
+        let help = match nearest(name, index.iter().filter_map(IndexLine::page_name)) {
             Some(near) => format!("did you mean `{near}`? `esplan manual` lists the pages"),
             None => "`esplan manual` lists the pages".to_owned(),
         };
         return Err(CliError::with_help(format!("the manual has no page `{wanted}`"), help));
     };
-    terminal.print(page);
+    terminal.print(text);
     Ok(Exit::Done)
 }

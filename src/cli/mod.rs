@@ -80,18 +80,21 @@ mod world;
 pub use parse::parse;
 
 use args::{Esapply, EsapplyCommand, Esplan, EsplanCommand};
+use clap::error::ErrorKind;
 use error::CliError;
 use exit::Exit;
 use include_dir::Dir;
 use std::future::Future;
+use std::io::Write as _;
 use terminal::Terminal;
 
-/// Runs `esplan` on the program's arguments, with the folders `modules` and `docs` that the program has embedded.
-pub fn esplan(modules: &'static Dir<'static>, docs: &Dir<'static>) -> Exit {
+/// Runs `esplan` on the program's arguments, with what the program has embedded: the folders `modules` and `docs`, and
+/// the commit that it was built from.
+pub fn esplan(modules: &'static Dir<'static>, docs: &Dir<'static>, commit: &str) -> Exit {
     built_in::provide(modules);
     let args = match parse::<Esplan>(std::env::args_os()) {
         Ok(args) => args,
-        Err(report) => return show_usage(&report),
+        Err(report) => return show_usage(&report, commit),
     };
     let terminal = Terminal::new(args.common.no_color, args.common.verbose);
     run(&terminal, async {
@@ -135,12 +138,12 @@ pub fn esplan(modules: &'static Dir<'static>, docs: &Dir<'static>) -> Exit {
     })
 }
 
-/// Runs `esapply` on the program's arguments, with the folder `modules` that the program has embedded.
-pub fn esapply(modules: &'static Dir<'static>) -> Exit {
+/// Runs `esapply` on the program's arguments, with the folder `modules` and the commit that the program has embedded.
+pub fn esapply(modules: &'static Dir<'static>, commit: &str) -> Exit {
     built_in::provide(modules);
     let args = match parse::<Esapply>(std::env::args_os()) {
         Ok(args) => args,
-        Err(report) => return show_usage(&report),
+        Err(report) => return show_usage(&report, commit),
     };
     let terminal = Terminal::new(args.common.no_color, args.common.verbose);
     run(&terminal, async {
@@ -155,9 +158,12 @@ pub fn esapply(modules: &'static Dir<'static>) -> Exit {
 }
 
 /// Prints clap's report: an error, or the text of `--help` or `--version`.
-fn show_usage(report: &clap::Error) -> Exit {
+fn show_usage(report: &clap::Error, commit: &str) -> Exit {
     // A closed pipe is no error.
-    let _ = report.print();
+    let _ = match report.kind() {
+        ErrorKind::DisplayVersion => writeln!(std::io::stdout(), "{} (commit {commit})", report.to_string().trim_end()),
+        _ => report.print(),
+    };
     if report.use_stderr() { Exit::Error } else { Exit::Done }
 }
 

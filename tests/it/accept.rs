@@ -34,6 +34,7 @@ fn planned(platform: &Platform, inventory: &Inventory) -> (Plan, String) {
     (plan, text)
 }
 
+/// An accepted change stays until its date and is shown with its reason; from the next day on it is an error.
 #[test]
 fn an_accepted_change_is_left_until_its_date_and_is_an_error_after_it() {
     let base = Texts::below(&folder().join("_base"));

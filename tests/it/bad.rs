@@ -200,6 +200,7 @@ fn every_mistake_says_what_was_expected_or_what_to_do() {
     }
 }
 
+/// Every diagnostic code has a case in `fixtures/bad/`.
 #[test]
 fn every_code_has_a_case() {
     let shown: Vec<String> =

@@ -117,6 +117,8 @@ async fn comes_back(cluster: &SimCluster, platform: &Platform) {
     }
 }
 
+/// A destruction that is lost at any operation is finished by the same command, and until then every other plan is
+/// refused; what others made stays, and without `--purge-data` the platform comes back with its data.
 #[test]
 fn killed_at_every_operation_it_comes_to_the_same_end() {
     for purge_data in [false, true] {

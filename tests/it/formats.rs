@@ -155,6 +155,7 @@ fn hostile() -> Fleet {
     fleet
 }
 
+/// Text from hosts, services and files is escaped in every output; what a tool prints, only for a terminal.
 #[test]
 fn text_cannot_break_out_of_a_comment() {
     let markdown = hostile().shown(Format::Markdown);

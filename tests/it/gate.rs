@@ -70,7 +70,8 @@ async fn gate_tells_what_an_apply_does(spec: &Spec, changes: &[Change], drift: &
 proptest! {
     #![proptest_config(cases(200))]
 
-    /// The exit code is 0 exactly when an apply has nothing to write or wait for. A refused plan writes nothing either.
+    /// `--detailed-exitcode` is 0 exactly when a following apply has nothing to write or wait for, no failed change is
+    /// held, and `setting-unread` is not waived. A refused plan writes nothing either.
     #[test]
     fn exit_code_0_means_that_an_apply_writes_nothing(spec in spec(), (changes, drift) in history(), seed in any::<u64>()) {
         paused(gate_tells_what_an_apply_does(&spec, &changes, &drift, seed));

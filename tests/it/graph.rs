@@ -29,6 +29,7 @@ fn canaries(plan: &Plan) -> BTreeMap<String, (Vec<String>, usize)> {
     found
 }
 
+/// `esplan graph` and a plan choose the same canaries.
 #[test]
 fn the_graph_and_a_plan_choose_the_same_canaries() {
     for rollout in ["canary 1 soak=\"30s\"", "canary 2", "canary 1 scope=\"host\"", "canary 0"] {

@@ -133,6 +133,7 @@ steps
     assert!(markdown.contains("| `1m43s` | `20s` | `rest queue` | `await ready 20s FAILED` |"), "{markdown}");
 }
 
+/// A damaged journal is reported; the others are still read.
 #[test]
 fn a_damaged_journal_is_reported_and_hides_no_other() {
     let sandbox = with_two_runs();
@@ -200,6 +201,7 @@ fn the_history_of_a_run_matches_its_journal() {
     });
 }
 
+/// Estimates from earlier runs are shown beside a plan and are no part of it.
 #[test]
 fn the_forecast_comes_from_earlier_runs_and_is_no_part_of_the_plan() {
     let sandbox = Sandbox::new();

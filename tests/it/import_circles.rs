@@ -67,6 +67,7 @@ fn passed_on(code: &str, files: &BTreeSet<&str>) -> BTreeMap<String, String> {
     names
 }
 
+/// Files of one folder never import each other in a circle.
 #[test]
 fn files_of_a_folder_import_no_circle() {
     let mut sources: BTreeMap<ModulePath, String> = BTreeMap::new();

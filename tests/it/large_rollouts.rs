@@ -128,6 +128,7 @@ fn the_rolls_of_a_wave_share_their_checks() {
     assert!(large * 10 <= small * 3 * 12, "{small} and {large} requests");
 }
 
+/// An instance that dies during a rollout blocks the next stop, also where not every instance is asked.
 #[test]
 fn an_instance_that_dies_blocks_the_next_stop() {
     for healthy in [ASKS_EACH, NO_GATE] {

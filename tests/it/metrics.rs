@@ -123,7 +123,7 @@ fn the_statistics_of_a_pinned_search_service_are_no_target() {
 
 #[test]
 fn the_module_of_the_manual_passes_its_case() {
-    let kdl = blocks("metrics.md", "kdl");
+    let kdl = blocks("module-metrics.md", "kdl");
     let block = |beginning: &str| kdl.iter().find(|block| block.starts_with(beginning)).expect(beginning);
     let did = esplan(with_module("queue", block("module "), block("case ")).path(), &["modules", "test", "queue"]);
     assert_eq!(did.code, 0, "{did:?}");

@@ -39,6 +39,7 @@ fn one_case(nodes: &str, flags: &[&str]) -> Did {
     esplan(with_module("files", MODULE, &cases).path(), &[&["modules", "test", "files"], flags].concat())
 }
 
+/// Every gate and rule of a built-in module has a case that holds and one that fails.
 #[test]
 fn every_gate_and_rule_holds_in_one_case_and_fails_in_another() {
     let did = esplan(tempfile::tempdir().expect("a folder").path(), &["modules", "test", "--strict"]);
@@ -156,14 +157,14 @@ pub(crate) fn blocks(page: &str, language: &str) -> Vec<String> {
 
 #[test]
 fn the_tool_of_the_manual_passes_its_case() {
-    let kdl = blocks("logs-and-tools.md", "kdl");
+    let kdl = blocks("module-tools.md", "kdl");
     let did = esplan(with_module("shop", &kdl[0], &kdl[1]).path(), &["modules", "test", "shop"]);
     assert_eq!(did.code, 0, "{did:?}");
 }
 
 #[test]
 fn the_backup_of_the_manual_passes_its_case() {
-    let kdl = blocks("backup.md", "kdl");
+    let kdl = blocks("module-metrics.md", "kdl");
     let [.., module, case] = &kdl[..] else { panic!("a module and its case") };
     let did = esplan(with_module("ledger", module, case).path(), &["modules", "test", "ledger"]);
     assert_eq!(did.code, 0, "{did:?}");

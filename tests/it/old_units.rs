@@ -92,6 +92,8 @@ fn an_adoption_that_is_lost_anywhere_ends_with_masked_units() {
     });
 }
 
+/// An adoption that is lost at any operation ends with the old unit masked, or after a failure with that unit running;
+/// a boot never starts both.
 #[test]
 fn a_failed_canary_ends_in_its_unit_wherever_the_controller_is_lost() {
     paused(async {

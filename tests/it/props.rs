@@ -272,7 +272,8 @@ fn went_on_from_older(cluster: &SimCluster, platform: &Platform) -> Vec<String> 
 proptest! {
     #![proptest_config(cases(150))]
 
-    /// Whatever has happened to the hosts before, no run writes outside the prefix or deletes data.
+    /// Nothing outside the prefix and the declared folders is written but units, their masks, their exemption from
+    /// needrestart and kernel settings that the plan lists, and no data directory is deleted.
     #[test]
     fn stays_inside(spec in spec(), changes in changes(), drift in drift(), behaviour in behaviour(), seed in any::<u64>()) {
         paused(async {
@@ -385,7 +386,8 @@ proptest! {
     }
 }
 
-/// In `large_rollouts` this test would make the group `it-rest` too long: 1,000 instances take minutes.
+/// The requests of a rollout grow in step with the service. In `large_rollouts` this test would make the group
+/// `it-rest` too long: 1,000 instances take minutes.
 #[test]
 fn requests_grow_with_the_service_and_not_faster() {
     let sizes = size([20, 60], [100, 1000]);

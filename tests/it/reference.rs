@@ -81,6 +81,7 @@ fn every_node_value_and_property_says_what_it_means() {
     assert_eq!(found, Vec::<String>::new());
 }
 
+/// The decoders read everything that the tables of both languages have, and the reference is made from the tables.
 #[test]
 fn the_decoders_read_everything_in_the_tables() {
     let texts = everything();

@@ -55,6 +55,7 @@ fn modules_of_the_second_release_render_the_same_files() {
     assert_eq!(compare_rendered(SECOND_RELEASE), 16);
 }
 
+/// Modules of earlier releases load, and render what they rendered then.
 #[test]
 fn modules_of_the_third_release_render_the_same_files() {
     assert_eq!(compare_rendered(THIRD_RELEASE), 16);

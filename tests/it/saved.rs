@@ -167,6 +167,7 @@ impl Sandbox {
     }
 }
 
+/// A stale plan names the path and the host that have changed, and writes nothing.
 #[test]
 fn a_file_that_was_changed_by_hand_makes_a_plan_stale_and_is_named() {
     let sandbox = Sandbox::new();
@@ -238,6 +239,7 @@ fn an_edited_plan_is_refused_even_with_a_corrected_digest() {
     assert_eq!(sandbox.everything(), before, "nothing was written");
 }
 
+/// The plan from a snapshot is the live one, byte for byte.
 #[test]
 fn the_plan_from_a_snapshot_is_the_live_one_byte_for_byte() {
     let sandbox = Sandbox::new();
@@ -251,6 +253,8 @@ fn the_plan_from_a_snapshot_is_the_live_one_byte_for_byte() {
     }
 }
 
+/// A plan without the values of secrets is the live one, and neither a value nor a plain digest of it is in anything
+/// that is shown or saved.
 #[test]
 fn a_plan_without_the_values_of_secrets_is_the_live_one_and_shows_none() {
     let sandbox = Sandbox::with_a_secret();

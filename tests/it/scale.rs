@@ -89,6 +89,7 @@ fn renders(platform: &Platform, role: &str) -> usize {
     of_role.flat_map(|one| one.files.iter()).map(|file| file.content.as_ptr()).collect::<BTreeSet<_>>().len()
 }
 
+/// The work of a plan grows in step with the fleet: steps, edges, lists of members, bytes of JSON.
 #[test]
 fn work_grows_with_the_fleet_and_not_faster() {
     let sizes = size([50, 200], [100, 400]);
@@ -132,6 +133,7 @@ fn work_grows_with_the_fleet_and_not_faster() {
     }
 }
 
+/// What is the same on many hosts is rendered once.
 #[test]
 fn identical_files_are_rendered_once() {
     let [small, large] = [100, 400].map(|hosts| fleet(hosts, "batch 1", "64m"));

@@ -2,6 +2,7 @@
 
 use crate::stand_ins::run_python_tests;
 
+/// A scheduled job starts at most once for each time, unless a repeatable run was lost, and no time passes in silence.
 #[test]
 fn claims_and_times_of_scheduled_jobs_pass_their_own_tests() {
     run_python_tests("tests/scheduler");

@@ -94,6 +94,7 @@ fn broken(platform: &Platform, role: &str, fault: GenerationFault) -> Faults {
     Faults { bad, ..Faults::default() }
 }
 
+/// A run silences only the instances that it stops, from before the stop until they are healthy.
 #[test]
 fn each_instance_is_silenced_from_before_its_stop_until_it_is_healthy() {
     paused(async {

@@ -99,6 +99,7 @@ async fn interrupted_after(
     tokio::join!(converge(cluster, platform, &how), interrupt).0
 }
 
+/// An instance that makes progress is not stopped for being slow.
 #[test]
 fn work_that_takes_three_times_the_limit_ends_well_with_one_restart() {
     let slow_copies = Behaviour { copies: HEALTHY * 3, ..Behaviour::default() };

@@ -151,6 +151,7 @@ fn accident() -> impl Strategy<Value = Accident> {
 proptest! {
     #![proptest_config(cases(400))]
 
+    /// From any mixture of stopped, broken and running tiers, a correct file converges.
     #[test]
     fn any_mixture_of_stopped_broken_and_running_tiers_converges(
         mut spec in spec(), accident in accident(), serves_with_all_roles in any::<bool>(), healthy_with_all_data in any::<bool>(),

@@ -5,7 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
-/// Longest file, in lines (ARCHITECTURE.md, invariant 4).
+/// Longest file, in lines.
 const LONGEST_FILE: usize = 400;
 
 /// Words that only the feature `io` may use.
@@ -190,7 +190,7 @@ fn imports_go_upward() {
     report(&broken);
 }
 
-/// Names of types that are defined in several places, by a reader's search.
+/// Two types never share a name.
 #[test]
 fn two_types_never_share_a_name() {
     let mut places: BTreeMap<String, Vec<String>> = BTreeMap::new();
@@ -244,6 +244,7 @@ fn no_service_names() {
     report(&broken);
 }
 
+/// A file has at most 400 lines.
 #[test]
 fn files_are_short() {
     let mut broken = Vec::new();
@@ -256,6 +257,7 @@ fn files_are_short() {
     report(&broken);
 }
 
+/// Everything that goes into a shell is quoted by `model::sh_quote`.
 #[test]
 fn only_one_function_quotes_text_for_a_shell() {
     let mut broken = Vec::new();

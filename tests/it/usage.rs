@@ -36,6 +36,7 @@ fn understood(command: &str) -> Result<(), clap::Error> {
     if words[0] == "esplan" { parse::<Esplan>(words).map(drop) } else { parse::<Esapply>(words).map(drop) }
 }
 
+/// Every command's help ends with examples that the programs understand.
 #[test]
 fn every_example_of_the_help_is_understood() {
     for program in [Esplan::command(), Esapply::command()] {
@@ -87,6 +88,7 @@ fn needed(command: &Command) -> Vec<String> {
         .collect()
 }
 
+/// An option in front of a command that would not see it is refused.
 #[test]
 fn an_option_in_front_of_a_command_is_refused() {
     let mut tried = 0;

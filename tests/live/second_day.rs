@@ -65,7 +65,7 @@ fn find_why_an_instance_does_not_start(lab: &Lab) {
     let report = typed(lab, "esapply --yes").expect(4).text();
     let cause = report.split("errors in its log:").nth(1).and_then(|rest| rest.split("its log ends with:").next());
     assert!(cause.is_some_and(|cause| cause.contains("com.example.Missing")));
-    assert!(typed(lab, &line_of("operations.md", "esplan status")).expect(4).stdout.contains("kafka@node1"));
+    assert!(typed(lab, &line_of("status.md", "esplan status")).expect(4).stdout.contains("kafka@node1"));
     let errors = typed(lab, &line_of("logs-and-tools.md", "esplan logs redis@node1").replace("redis", "kafka"));
     assert!(errors.expect(0).stdout.contains("ClassNotFoundException"));
     lab.edit(mistake, "");
@@ -85,8 +85,8 @@ fn find_a_consumer_that_lags(lab: &Lab) {
     let consume = line_of("logs-and-tools.md", "esapply tool kafka console-consumer");
     typed(lab, &format!("{consume} --group billing")).expect(0);
     typed(lab, &line_of("logs-and-tools.md", "echo hello |").replace("echo hello", "seq 5")).expect(0);
-    assert!(follow(lab, "operations.md", "esplan status").contains("group billing: lag 5 in orders, no members"));
-    let described = follow(lab, "operations.md", "esapply tool kafka consumer-groups");
+    assert!(follow(lab, "status.md", "esplan status").contains("group billing: lag 5 in orders, no members"));
+    let described = follow(lab, "status.md", "esapply tool kafka consumer-groups");
     let lags = described.lines().filter_map(|line| line.split_whitespace().nth(5)?.parse::<u32>().ok());
     assert_eq!(lags.sum::<u32>(), 5, "Kafka's own tool agrees");
 }
@@ -98,7 +98,7 @@ fn restore_a_deleted_index(lab: &Lab) {
     typed(lab, &line_of("backup.md", "esapply run backup").replace("run backup", "run backup --yes")).expect(0);
     typed(lab, "esapply tool opensearch request DELETE /orders").expect(0);
 
-    let status: Value = serde_json::from_str(&follow(lab, "operations.md", "esplan status --format")).expect("JSON");
+    let status: Value = serde_json::from_str(&follow(lab, "status.md", "esplan status --format")).expect("JSON");
     let snapshot = status["services"][1]["values"]["last-backup"]["snapshot"].as_str().expect("a backup");
     assert!(follow(lab, "backup.md", "esplan status").contains(&format!("last backup: {snapshot}")));
     assert!(follow(lab, "backup.md", "esapply restore").contains(snapshot));

@@ -111,6 +111,7 @@ touch phase-planted
 for name in own.store .tmp-carried; do ln -sfn "$outside/file" "$name"; done
 "#;
 
+/// Whatever a service's user plants in its folders, root changes and prints nothing outside them.
 #[test]
 fn what_the_user_of_a_service_plants_changes_and_shows_nothing_outside() {
     let lab = Lab::new("planted", CLUSTER);

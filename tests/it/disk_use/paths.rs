@@ -118,6 +118,7 @@ fn is_listed_for(module: &str, path: &str, rows: &[LimitRow]) -> bool {
     ["run/ROLE", "run/ROLE/tmp"].contains(&path) || own_rows().any(|row| row.names(path)) || has_row_below()
 }
 
+/// Every path that a built-in module writes on a host is in the manual, with its limit.
 #[test]
 fn every_path_of_a_module_has_a_limit() {
     let (files, rows, modules) = (texts("modules"), rows(), shipped_modules());

@@ -64,6 +64,8 @@ pub(super) async fn switch(lab: &Lab, one: &Arc<Instance>) -> Result<(), HostErr
     lab.run(Op::Switch { host: host(), instance: instance(), to: one.content_generation }).await
 }
 
+/// Data is copied to a new folder completely before its service starts; the newest copy is used, and files of others
+/// stay untouched.
 #[tokio::test(flavor = "multi_thread")]
 async fn data_moves_to_another_folder_and_back_and_the_newest_copy_is_used() {
     let lab = Lab::new("moves");

@@ -78,6 +78,8 @@ async fn look(lab: &Lab, one: &Arc<Instance>) -> InstanceObservation {
     lab.observe(&[one]).await.instances["thing"].clone()
 }
 
+/// A hand-started process is stopped only when its role says `adopt`, and only while its process id, start time and
+/// command line are those that were seen.
 #[tokio::test(flavor = "multi_thread")]
 async fn only_a_recognised_process_is_stopped_and_its_data_stays() {
     taken_over("").await;

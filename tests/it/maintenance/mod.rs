@@ -50,6 +50,8 @@ fn each_host_has_its_turn_and_the_platform_is_as_before() {
     }
 }
 
+/// A maintenance that is lost at any operation is finished by the same command: each host runs the command once and
+/// boots once.
 #[test]
 fn killed_at_every_operation_each_host_is_patched_and_booted_once() {
     paused(async {

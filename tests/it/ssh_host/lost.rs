@@ -51,6 +51,8 @@ async fn a_server_that_comes_back_is_waited_for() {
     assert_eq!(ssh.exec(&Script::new("echo two"), LIMITS).await.unwrap().stdout, b"two\n");
 }
 
+/// After a lost connection, a command that changes the host is retried only when its leftover process there has ended.
+/// Read-only commands are retried at once.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_leftover_process_is_ended_before_the_next_command() {
     let server = Server::start();

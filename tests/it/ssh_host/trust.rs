@@ -38,6 +38,7 @@ async fn an_unknown_host_key_is_refused_unless_new_keys_are_accepted() {
     answers(&server.ssh()).await.unwrap();
 }
 
+/// es_cluster connects only to hosts whose key is known or accepted; a changed key is never accepted.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_changed_key_is_refused_with_its_place_even_when_new_ones_are_accepted() {
     let server = Server::start();

@@ -155,6 +155,7 @@ fn a_plan_for_a_thousand_hosts_opens_and_is_filtered() {
     quiet(&browser);
 }
 
+/// The HTML page of a plan loads nothing and runs only its own script.
 #[test]
 fn text_from_a_host_runs_nothing_in_the_page() {
     let hostile =

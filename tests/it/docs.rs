@@ -277,7 +277,7 @@ fn the_plan_of_the_first_page_is_a_real_one() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let page = fs::read_to_string(root.join("README.md")).expect("a page");
     let shown = blocks_in("text", &page);
-    let real = fs::read_to_string(root.join("fixtures/first-page.txt")).expect("a golden file");
+    let real = fs::read_to_string(root.join("tests/live/first_page/plan.txt")).expect("a golden file");
     assert!(!shown.is_empty() && shown.iter().all(|part| real.contains(part)), "{shown:#?}\nis no part of\n{real}");
 }
 

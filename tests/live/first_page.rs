@@ -68,7 +68,7 @@ fn the_first_page_takes_a_new_user_to_a_running_platform_and_back() {
     // The heading of the edits has a time.
     let (_, from_edits) = plan.split_once("Z\n").expect("its edits");
     let steps = from_edits.split("\n\n").take(3).collect::<Vec<_>>().join("\n\n");
-    let golden = root.join("fixtures/first-page.txt");
+    let golden = root.join("tests/live/first_page/plan.txt");
     if std::env::var_os("UPDATE").is_some() {
         fs::write(&golden, format!("{}\n", steps.trim_end())).expect("written");
     }

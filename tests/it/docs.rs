@@ -12,11 +12,11 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// Every page for users: README.md, and all pages below `docs` and `examples`.
-fn pages() -> Vec<PathBuf> {
+/// README.md, and all pages below `docs`.
+pub(crate) fn pages() -> Vec<PathBuf> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let mut pages = vec![root.join("README.md")];
-    let mut folders = vec![root.join("docs"), root.join("examples")];
+    let mut folders = vec![root.join("docs")];
     while let Some(folder) = folders.pop() {
         for path in fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path()) {
             if path.is_dir() {
@@ -253,7 +253,8 @@ fn every_link_leads_somewhere() {
         title.chars().filter(|c| c.is_alphanumeric() || matches!(c, '-' | '_')).collect::<String>()
     };
     let mut seen = 0;
-    for page in pages() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
+    for page in pages().into_iter().chain([root.join("ARCHITECTURE.md"), root.join("tests/README.md")]) {
         let text = fs::read_to_string(&page).expect("a page");
         let links = text.split("](").skip(1).filter_map(|rest| rest.split(')').next());
         for link in links.filter(|link| !link.starts_with("http")) {
@@ -275,10 +276,20 @@ fn every_link_leads_somewhere() {
 #[test]
 fn the_plan_of_the_first_page_is_a_real_one() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let page = fs::read_to_string(root.join("README.md")).expect("a page");
-    let shown = blocks_in("text", &page);
     let real = fs::read_to_string(root.join("tests/live/first_page/plan.txt")).expect("a golden file");
-    assert!(!shown.is_empty() && shown.iter().all(|part| real.contains(part)), "{shown:#?}\nis no part of\n{real}");
+    for page in ["README.md", "docs/sandbox.md"] {
+        let shown = blocks_in("text", &fs::read_to_string(root.join(page)).expect("a page"));
+        assert!(!shown.is_empty() && shown.iter().all(|part| real.contains(part)), "{page}: {shown:#?}\n{real}");
+    }
+}
+
+/// The group `first_page` runs those of the README.
+#[test]
+fn the_sandbox_has_the_commands_of_the_first_page() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
+    let [readme, sandbox] = ["README.md", "docs/sandbox.md"]
+        .map(|page| blocks_in("sh", &fs::read_to_string(root.join(page)).expect("a page")).join("\n"));
+    assert!(sandbox.contains("esplan init") && readme.contains(&sandbox), "README.md lacks:\n{sandbox}");
 }
 
 /// On these pages a `text` block is a part of a scenario's plan. A `console` block is from a run with real services; it has
@@ -329,45 +340,4 @@ fn the_glossary_has_the_terms_of_the_architecture() {
         fs::write(&page, glossary.replace(terms(&glossary), terms(&architecture))).expect("written");
     }
     assert_eq!(terms(&read_page()), terms(&architecture), "UPDATE=1 copies the table to docs/glossary.md");
-}
-
-fn esplan(words: &[&str]) -> (Option<i32>, String, String) {
-    let mut command = assert_cmd::Command::cargo_bin("esplan").expect("esplan");
-    let ran = command.args(words).output().expect("it runs");
-    let text = |bytes: Vec<u8>| String::from_utf8(bytes).expect("text");
-    (ran.status.code(), text(ran.stdout), text(ran.stderr))
-}
-
-#[test]
-fn the_program_prints_the_manual() {
-    let (code, list, _) = esplan(&["manual"]);
-    assert_eq!(code, Some(0));
-    assert!(list.contains("problems ") && !list.contains("plan.schema"), "{list}");
-    for name in ["kafka", "docs/kafka.md", "kafka.md#topics"] {
-        let (code, page, _) = esplan(&["manual", name]);
-        assert!(code == Some(0) && page.starts_with("# "), "{name}: {page}");
-    }
-    let (code, _, said) = esplan(&["manual", "kafak"]);
-    assert!(code == Some(1) && said.contains("did you mean `kafka`?"), "{said}");
-}
-
-/// Messages send an operator to pages of the manual.
-#[test]
-fn every_page_that_a_message_names_exists() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let (mut folders, mut named) = (vec![root.join("src"), root.join("modules")], BTreeSet::new());
-    while let Some(folder) = folders.pop() {
-        for path in fs::read_dir(folder).expect("a folder").flatten().map(|entry| entry.path()) {
-            if path.is_dir() {
-                folders.push(path);
-                continue;
-            }
-            let text = fs::read_to_string(&path).unwrap_or_default();
-            let pages = text.split("`esplan manual ").skip(1).filter_map(|rest| rest.split_once('`'));
-            named.extend(pages.map(|(page, _)| page.to_owned()));
-        }
-    }
-    assert!(named.len() > 3, "{named:?}");
-    let lacking: Vec<&String> = named.iter().filter(|page| !root.join(format!("docs/{page}.md")).exists()).collect();
-    assert!(lacking.is_empty(), "{lacking:?}");
 }

@@ -1,4 +1,4 @@
-//! The commands of README.md, as a new user runs them: from an empty folder to a running platform, and back to nothing.
+//! The commands of README.md, as a new user runs them: from an empty folder to a searched line, and back to nothing.
 
 use crate::shared;
 use std::fmt::Write as _;
@@ -16,7 +16,8 @@ fn commands(page: &str) -> String {
     let blocks = part.split("```sh\n").skip(1).filter_map(|rest| rest.split("```").next());
     // The programs are installed already.
     let blocks = blocks.filter(|block| !block.starts_with("cargo install"));
-    let mut script = String::from("set -eux\n");
+    // The mirror lacks the vendor's Collector, so `init` finds the small build in `install`.
+    let mut script = String::from("set -eux\nesplan() { cp -rn ~/install .; command esplan \"$@\"; }\n");
     for block in blocks {
         let _ = write!(script, "{block}");
     }
@@ -34,8 +35,8 @@ fn copy_of_mirror(home: &Path) -> String {
 }
 
 #[test]
-#[ignore = "downloads the software anew, and starts three services: minutes"]
-fn the_first_page_takes_a_new_user_to_a_running_platform_and_back() {
+#[ignore = "downloads the software anew, and starts a log platform: minutes"]
+fn the_first_page_takes_a_new_user_to_a_searched_line_and_back() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let page = fs::read_to_string(root.join("README.md")).expect("a page");
     let home = tempfile::tempdir().expect("a folder");
@@ -46,6 +47,8 @@ fn the_first_page_takes_a_new_user_to_a_running_platform_and_back() {
         let path = Path::new(program);
         fs::copy(path, bin.join(path.file_name().expect("a name"))).expect("copied");
     }
+    let built = Command::new(root.join("fixtures/collector/build")).arg(home.path().join("install")).status();
+    assert!(built.expect("fixtures/collector/build").success());
     let path = format!("{}:{}", bin.display(), std::env::var("PATH").expect("PATH"));
     let output = Command::new("setpriv")
         .args(["--reuid", &USER.to_string(), "--regid", &USER.to_string(), "--clear-groups"])
@@ -59,8 +62,10 @@ fn the_first_page_takes_a_new_user_to_a_running_platform_and_back() {
         .output()
         .expect("it runs");
     let (stdout, stderr) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
-    assert!(output.status.success(), "{stdout}\n{stderr}");
-    assert!(stdout.contains("trial: everything is healthy"), "{stdout}");
+    println!("{stdout}\n{stderr}");
+    assert!(output.status.success());
+    assert!(stdout.contains("trial: everything is healthy"));
+    assert!(stdout.lines().any(|line| line.contains(" kafka  ") && line.contains("Kafka Server started")));
     assert!(!Path::new("/var/tmp/es_cluster/trial").exists(), "something is left");
 
     // `docs::the_plan_of_the_first_page_is_a_real_one` compares the page with this plan.

@@ -163,7 +163,14 @@ fn commands(text: &str) -> Vec<String> {
     }
     let ours = |command: &String| command.starts_with("esplan ") || command.starts_with("esapply ");
     let bare = |command: String| {
-        command.trim().replace(" | ", " > ").split(" > ").next().unwrap_or_default().replace('\n', " ")
+        command
+            .trim()
+            .replace(" | ", " > ")
+            .replace(" < ", " > ")
+            .split(" > ")
+            .next()
+            .unwrap_or_default()
+            .replace('\n', " ")
     };
     commands.into_iter().map(bare).filter(ours).collect()
 }
@@ -329,7 +336,7 @@ fn the_picture_of_a_rollout_is_a_real_one() {
 fn the_glossary_has_the_terms_of_the_architecture() {
     fn terms(text: &str) -> &str {
         let start = text.find("| term | meaning |").expect("a table of terms");
-        text[start..].split("\n\n").next().unwrap_or_default()
+        text[start..].split("\n\n").next().unwrap_or_default().trim_end()
     }
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let architecture = fs::read_to_string(root.join("ARCHITECTURE.md")).expect("ARCHITECTURE.md");

@@ -84,7 +84,7 @@ pub(crate) fn manual(docs: &Dir<'static>, flags: &ManualFlags, terminal: &Termin
             Some(near) => format!("did you mean `{near}`? `esplan manual` lists the pages"),
             None => "`esplan manual` lists the pages".to_owned(),
         };
-        return Err(CliError::with_help(format!("the manual has no page `{wanted}`"), help));
+        return Err(CliError::with_help(format!("the manual has no page `{}`", wanted.escape_debug()), help));
     };
     terminal.print(text);
     Ok(Exit::Done)

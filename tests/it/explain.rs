@@ -1,6 +1,7 @@
 //! `esplan explain`: the text about a module for its users.
 
 use crate::bad::{base, shown};
+use crate::cli::run;
 use es_cluster::config;
 use es_cluster::diag::Sources;
 use es_cluster::render::explain;
@@ -19,4 +20,14 @@ fn a_module_is_explained_completely() {
 #[test]
 fn a_module_without_a_process_shows_its_source() {
     insta::assert_snapshot!(explained("runtime"));
+}
+
+#[test]
+fn long_expressions_are_only_shown_on_request() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let [brief, verbose] = [&["explain", "kafka"][..], &["explain", "kafka", "-v"]]
+        .map(|words| run(folder.path(), "esplan", words).stdout);
+    assert!(!brief.contains("_row_expression") && brief.contains("{{ heap | mib }}"), "{brief}");
+    assert!(brief.ends_with("{{…}} stands for a long expression; -v shows it.\n"), "{brief}");
+    assert!(verbose.contains("_row_expression") && !verbose.contains("{{…}}"), "{verbose}");
 }

@@ -72,7 +72,7 @@ impl Platform {
 impl Network<'_> {
     /// What to do about [`Self::undescribed`] ports.
     pub const HELP_FOR_UNDESCRIBED: &'static str =
-        "run `esplan lock --update-modules`; a module of your own needs `inbound`, see `esplan manual network`";
+        "run `esplan lock --update-modules`; a module of your own needs `inbound`, see `esplan manual module-clients`";
 
     /// The port at the end of a path, unless that is external.
     pub fn port(&self, end: &PathEnd) -> Option<&InboundPort> {

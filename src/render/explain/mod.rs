@@ -1,24 +1,22 @@
 //! What a module offers and what it does, in words: the text of `esplan explain MODULE`.
 
+mod long_expressions;
+mod page;
 mod places;
 mod sentences;
 
-use super::style::wrapped;
 use super::words::{and, duration};
 use crate::diag::Sources;
-use crate::model::{Expr, FileContent, Gate, Module, OnChange, Param, Per, Probe, Strategy};
+use crate::model::{FileContent, Gate, Module, OnChange, Param, Per, Strategy};
+use page::ExplainPage;
 use sentences::{
-    about, default, heartbeats, hook, inline, kind, membership, phase_of, probe, requirement, settled, source, syntax,
-    versions,
+    about, default, heartbeats, hook, inline, kind, membership, phase_of, requirement, settled, source, syntax,
 };
 
-/// Columns of a line; expressions that are longer stay whole.
-const WIDTH: usize = 110;
-
-/// What the operator of a service needs to know of its module, as plain text. `verbose` adds the expressions of
-/// conditions that the module also has in words. `sources` has the texts of the module.
+/// What the operator of a service needs to know of its module, as plain text. `verbose` adds long expressions,
+/// and those of conditions that the module also has in words. `sources` has the texts of the module.
 pub fn explain(module: &Module, sources: &Sources, verbose: bool) -> String {
-    let mut page = ExplainPage { text: String::new(), verbose };
+    let mut page = ExplainPage::new(verbose);
     page.line(0, &format!("{}: {}", module.name.value, module.doc));
     params(&mut page, module);
     requires(&mut page, module);
@@ -40,14 +38,14 @@ pub fn explain(module: &Module, sources: &Sources, verbose: bool) -> String {
         page.head("Where its gates and rules are written");
         page.rows(&places);
     }
-    page.text
+    page.finish()
 }
 
 /// The file and line of the gate or rule with this name, and what its probes ask; `None` if the module has none.
 pub fn explain_rule(module: &Module, sources: &Sources, name: &str, verbose: bool) -> Option<String> {
     let mut places = places::rows(module, sources);
     places.retain(|row| row.first().is_some_and(|first| first == name));
-    let mut page = ExplainPage { text: String::new(), verbose };
+    let mut page = ExplainPage::new(verbose);
     page.rows(&places);
     for (_, gate) in places::gates(module).filter(|(gate, _)| *gate == name) {
         lines(&mut page, gate);
@@ -55,78 +53,7 @@ pub fn explain_rule(module: &Module, sources: &Sources, name: &str, verbose: boo
     for (_, rule) in places::safety_rules(module).filter(|(_, rule)| rule.name.as_str() == name) {
         page.condition(2, "", &rule.probe);
     }
-    (!places.is_empty()).then_some(page.text)
-}
-
-#[derive(Debug)]
-struct ExplainPage {
-    text: String,
-    verbose: bool,
-}
-
-impl ExplainPage {
-    fn head(&mut self, title: &str) {
-        self.text.push('\n');
-        self.line(0, title);
-    }
-
-    fn line(&mut self, indent: usize, text: &str) {
-        self.text.push_str(&" ".repeat(indent));
-        self.text.push_str(&wrapped(text, indent, indent + 4, WIDTH));
-        self.text.push('\n');
-    }
-
-    /// An optional condition, after what it is about.
-    fn when_some(&self, condition: Option<&Expr>) -> String {
-        condition.map_or_else(String::new, |condition| self.when(condition))
-    }
-
-    /// A condition, after what it is about. Most expressions are only shown to readers who ask for them.
-    fn when(&self, condition: &Expr) -> String {
-        match versions(condition) {
-            Some(versions) => format!(", {versions}"),
-            None if self.verbose => format!(", when {}", inline(condition)),
-            None => ", in some cases".to_owned(),
-        }
-    }
-
-    /// A condition of the service, after what it is for.
-    fn condition(&mut self, indent: usize, what: &str, condition: &Probe) {
-        self.line(indent, &format!("{what}{}", probe(condition)));
-        if let Some(until) = condition.until.as_ref().filter(|_| self.verbose && condition.doc.is_some()) {
-            self.line(indent + 4, &inline(until));
-        }
-    }
-
-    /// The expression of a condition that stands there in words.
-    fn expression(&mut self, condition: &Expr) {
-        if self.verbose {
-            self.line(6, &inline(condition));
-        }
-    }
-
-    /// Rows of two columns or more, the last one wrapped.
-    fn rows(&mut self, rows: &[Vec<String>]) {
-        let columns = rows.iter().map(Vec::len).max().unwrap_or(0);
-        let width =
-            |column: usize| rows.iter().filter_map(|row| row.get(column)).map(|cell| cell.chars().count()).max();
-        for row in rows {
-            let mut line = "  ".to_owned();
-            let mut start = 2;
-            for (column, cell) in row.iter().enumerate() {
-                if column + 1 == columns {
-                    line.push_str(&wrapped(cell, start, start, WIDTH));
-                } else {
-                    let width = width(column).unwrap_or(0) + 2;
-                    line.push_str(cell);
-                    line.push_str(&" ".repeat(width.saturating_sub(cell.chars().count())));
-                    start += width;
-                }
-            }
-            self.text.push_str(line.trim_end());
-            self.text.push('\n');
-        }
-    }
+    (!places.is_empty()).then(|| page.finish())
 }
 
 fn params(page: &mut ExplainPage, module: &Module) {

@@ -1,6 +1,7 @@
 //! The parts of a module as sentences.
 
 use super::super::words::{and, duration};
+use super::long_expressions;
 use crate::model::{
     AlertRule, ArtifactSource, Expr, FileFormat, HeartbeatOrigin, Hook, HttpMethod, Module, Name, NamedNodes, Param,
     ParamType, Phase, Phases, Probe, ProbeKind, ProbeOn, Repair, RequirementRow, ResourceEntries, Settled, SourceKind,
@@ -249,7 +250,7 @@ pub(super) fn versions(condition: &Expr) -> Option<String> {
 
 /// An expression on one line.
 pub(super) fn inline(expr: &Expr) -> String {
-    expr.0.value.split_whitespace().collect::<Vec<_>>().join(" ")
+    long_expressions::marked(expr.0.value.split_whitespace().collect::<Vec<_>>().join(" "))
 }
 
 /// A phase of a change in a sentence.

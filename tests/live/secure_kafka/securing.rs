@@ -30,23 +30,29 @@ fn at_the_same_ports_the_plan_asks_for_an_outage() {
 }
 
 #[test]
-#[ignore = "two starts of each node"]
-fn a_new_password_of_the_brokers_together_with_a_new_user_asks_for_an_outage() {
+#[ignore = "three starts of each node"]
+fn a_new_password_with_a_new_listener_and_a_new_user_of_the_brokers_each_ask_for_an_outage() {
     let (lab, _) = lab("password", &format!("kafka on=\"node[1-3]\" {{ {{small}}; {TOPIC}\n{SECURED}}}"));
     converge(&lab);
     write(&lab, "new.password", "an0ther-Secret");
     let with_previous = r#""new.password" from="file" { previous "broker.password" from="file"; }"#;
     lab.edit(r#""broker.password" from="file""#, with_previous);
-    lab.edit("broker-password", "broker-user \"node\"; broker-password");
+    lab.edit("broker-password", "listener \"apps\" port=9094 protocol=\"sasl-ssl\"; broker-password");
     let before = lab.pids("kafka");
     let refused = lab.esapply(&[]).expect(7).text();
-    assert!(refused.contains("`broker-user`") && refused.contains("refused: kafka.outage;"), "{refused}");
+    assert!(refused.contains("`broker-password`") && refused.contains("refused: kafka.outage;"), "{refused}");
     assert_eq!(lab.pids("kafka"), before);
     lab.esapply(&["--waive", "kafka.outage=it has leaked"]).expect(0);
     lab.edit("heap \"256m\"", "heap \"260m\"");
     lab.esplan(&[]).expect(0);
     lab.edit(with_previous, r#""new.password" from="file""#);
     lab.esplan(&["status"]).expect(0);
+
+    lab.edit("broker-password", "broker-user \"node\"; broker-password");
+    assert!(lab.esapply(&[]).expect(7).text().contains("`broker-user`"));
+    // es_cluster logs in under the new name, which the running nodes don't know.
+    lab.esapply(&["--waive", "kafka.outage=a new name", "--waive", "unasked=a new name"]).expect(0);
+    lab.esplan(&["--detailed-exitcode"]).expect(0);
     assert!(can_write(&lab, &login(&lab, "app", PASSWORD), &format!("{}:9092", lab.address(1))));
 }
 

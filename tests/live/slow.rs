@@ -114,8 +114,9 @@ fn load_slowly(lab: &Lab, pid: u32, earlier: usize, limit: Duration) {
     for _ in 0..6 {
         until("another loaded log", Duration::from_mins(2), || loaded_logs(lab) > loaded);
         signal(pid, "STOP");
-        loaded = loaded_logs(lab);
         thread::park_timeout(limit / 2);
+        // Not earlier: a thread can still write a line just after the signal was sent.
+        loaded = loaded_logs(lab);
         signal(pid, "CONT");
     }
 }

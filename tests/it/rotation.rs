@@ -5,7 +5,7 @@ use crate::needs::{on_host, secret, secured, secured_with};
 use es_cluster::cases::converged;
 use es_cluster::check::check;
 use es_cluster::desired::{Description, DescriptionOrigin, Instance, Platform};
-use es_cluster::inventory::{Hold, HoldKind, HostObservation, Inventory, Observation, ProcessObservation};
+use es_cluster::inventory::{Hold, HoldKind, HostObservation, Inventory, Observation, ProcessObservation, Verdict};
 use es_cluster::model::{Digest, HostName, InstanceId, Name, RoleId, Secret, ServiceName};
 use es_cluster::plan::{Plan, PlanInput, PlanOptions, Step, StepKind, Warning, plan, rounds};
 use serde_json::json;
@@ -65,6 +65,26 @@ fn without_the_old_password_of_the_brokers_the_plan_asks_for_an_outage() {
     let running = converged(&secured(secret("broker", OLD)));
     assert!(asks_for_outage(&plain_plan(&secured(secret("broker", NEW)), &running)));
     assert!(!asks_for_outage(&plain_plan(&secured(secret("broker", OLD)), &running)));
+}
+
+/// Without the old password es_cluster can't log in either. The brokers then count as down, but refuse each other all the same.
+#[test]
+fn the_waiver_for_brokers_that_reject_the_login_does_not_replace_the_outage() {
+    let (platform, mut running) = (secured(secret("broker", NEW)), converged(&secured(secret("broker", OLD))));
+    let kafka = running.services.entry(ServiceName::new("kafka").expect("a name")).or_default();
+    for instance in platform.declared.values().filter(|instance| instance.service.as_str() == "kafka") {
+        kafka.ready.insert(instance.id.clone(), Verdict::rejected("it rejects the value of secret `broker`"));
+    }
+    let waiving = |rules: &[&str]| {
+        let waivers = rules.iter().map(|rule| (Name::new(rule).expect("a name"), "it is lost".to_owned())).collect();
+        checked(&platform, &running, &PlanOptions { waivers, ..PlanOptions::default() })
+    };
+    let refused = waiving(&["unasked"]);
+    assert!(asks_for_outage(&refused) && !refused.applyable(), "{:?}", refused.refusals);
+    let plan = waiving(&["unasked", "kafka.outage"]);
+    assert!(plan.applyable(), "{:?}", plan.refusals);
+    let stops_all = plan.steps.iter().filter(|step| step.id.0.starts_with("stop kafka@")).count();
+    assert_eq!(stops_all, 3);
 }
 
 #[test]

@@ -19,13 +19,14 @@ const HELP: &str = "choose a time at which the service may be down";
 pub(in crate::plan) struct OutageCauses<'a>(Vec<(&'a OutageRule, Result<Context, ExprError>)>);
 
 impl<'a> OutageCauses<'a> {
-    /// `None` if the service needs no outage. Only instances that serve count: the others are repaired together anyway.
+    /// `None` if the service needs no outage. Only instances that may serve count: the others are repaired together anyway.
     pub(in crate::plan) fn of(service: &Service<'_, 'a>) -> Option<Self> {
         let declared = service.declared;
         if declared.module.upgrade.outages.is_empty() {
             return None;
         }
-        let changed = service.work().filter(|facts| facts.is_free() && facts.is_changed());
+        let changed =
+            service.work().filter(|facts| facts.is_free() && (facts.is_changed() || service.is_doubtful(facts)));
         let context_of_rules = |facts: &Facts<'_>| {
             let observed = facts.observed?;
             Some(facts.declared.in_outage_rules(&ran_with(observed)?, &observed.applied))

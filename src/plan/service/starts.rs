@@ -65,6 +65,10 @@ impl Start<'_> {
     }
 }
 
+fn is_unready_and_changes(facts: &Facts<'_>) -> bool {
+    facts.runs_unready() && facts.level >= ChangeLevel::Place
+}
+
 impl<'p, 'a> Service<'p, 'a> {
     /// Whether the service has never run: all its hosts were observed, and none has a process or data of it.
     pub(in crate::plan) fn is_new(&self) -> bool {
@@ -94,9 +98,7 @@ impl<'p, 'a> Service<'p, 'a> {
         let with = |is_wanted: fn(&Facts<'_>) -> bool| work.iter().copied().filter(move |facts| is_wanted(facts));
         let (on_trial, waiting): (Vec<_>, Vec<_>) =
             with(|facts| facts.level == ChangeLevel::Wait).partition(|facts| facts.is_up());
-        let (doubtful, stuck): (Vec<_>, Vec<_>) =
-            with(|facts| facts.runs_unready() && facts.level >= ChangeLevel::Place)
-                .partition(|facts| self.may_serve(facts));
+        let (doubtful, stuck): (Vec<_>, Vec<_>) = with(is_unready_and_changes).partition(|facts| self.may_serve(facts));
         self.notes.extend(waiting.iter().copied().map(waited_for));
         // Without a member that is up nothing can join. The refusal is waived where the others wait for a voter that has joined.
         let can_join = |facts: &&Facts<'_>| !self.up.is_empty() && joins::must_join(self.known, facts);
@@ -134,6 +136,11 @@ impl<'p, 'a> Service<'p, 'a> {
                 self.sequence.group(vec![step]);
             }
         }
+    }
+
+    /// Whether an instance changes, and may serve although it was not seen ready. Such instances are repaired apart.
+    pub(super) fn is_doubtful(&self, facts: &Facts<'_>) -> bool {
+        is_unready_and_changes(facts) && self.may_serve(facts)
     }
 
     /// Whether an instance that is not ready may have clients: it can't be probed, or its service is healthy with it. To

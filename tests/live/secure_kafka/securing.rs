@@ -42,7 +42,7 @@ fn a_new_password_with_a_new_listener_and_a_new_user_of_the_brokers_each_ask_for
     let refused = lab.esapply(&[]).expect(7).text();
     assert!(refused.contains("`broker-password`") && refused.contains("refused: kafka.outage;"), "{refused}");
     assert_eq!(lab.pids("kafka"), before);
-    lab.esapply(&["--waive", "kafka.outage=it has leaked"]).expect(0);
+    println!("{}", lab.esapply(&["--waive", "kafka.outage=it has leaked"]).expect(0).stderr);
     lab.edit("heap \"256m\"", "heap \"260m\"");
     lab.esplan(&[]).expect(0);
     lab.edit(with_previous, r#""new.password" from="file""#);

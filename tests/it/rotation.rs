@@ -79,9 +79,9 @@ fn the_waiver_for_brokers_that_reject_the_login_does_not_replace_the_outage() {
         let waivers = rules.iter().map(|rule| (Name::new(rule).expect("a name"), "it is lost".to_owned())).collect();
         checked(&platform, &running, &PlanOptions { waivers, ..PlanOptions::default() })
     };
-    let refused = waiving(&["unasked"]);
+    let refused = waiving(&["opensearch.root", "unasked"]);
     assert!(asks_for_outage(&refused) && !refused.applyable(), "{:?}", refused.refusals);
-    let plan = waiving(&["unasked", "kafka.outage"]);
+    let plan = waiving(&["opensearch.root", "unasked", "kafka.outage"]);
     assert!(plan.applyable(), "{:?}", plan.refusals);
     let stops_all = plan.steps.iter().filter(|step| step.id.0.starts_with("stop kafka@")).count();
     assert_eq!(stops_all, 3);

@@ -30,6 +30,19 @@ fn plain_plan(platform: &Platform, inventory: &Inventory) -> Plan {
     checked(platform, inventory, &PlanOptions::default())
 }
 
+/// A plan with these waivers, and with that for the platform's OpenSearch, which runs as root.
+fn waiving(platform: &Platform, inventory: &Inventory, rules: &[&str]) -> Plan {
+    let waiver = |rule: &&str| (Name::new(rule).expect("a name"), "a test".to_owned());
+    let waivers = rules.iter().chain(&["opensearch.root"]).map(waiver).collect();
+    checked(platform, inventory, &PlanOptions { waivers, ..PlanOptions::default() })
+}
+
+fn reject_login(inventory: &mut Inventory, host: &str) {
+    let broker = InstanceId::new(RoleId::new("kafka").expect("a name"), HostName::new(host).expect("a name"));
+    let answers = inventory.services.entry(ServiceName::new("kafka").expect("a name")).or_default();
+    answers.ready.insert(broker, Verdict::rejected("it rejects the value of secret `broker`"));
+}
+
 fn asks_for_outage(plan: &Plan) -> bool {
     plan.refusals.iter().any(|refusal| refusal.name.as_str() == "kafka.outage")
 }
@@ -71,20 +84,27 @@ fn without_the_old_password_of_the_brokers_the_plan_asks_for_an_outage() {
 #[test]
 fn the_waiver_for_brokers_that_reject_the_login_does_not_replace_the_outage() {
     let (platform, mut running) = (secured(secret("broker", NEW)), converged(&secured(secret("broker", OLD))));
-    let kafka = running.services.entry(ServiceName::new("kafka").expect("a name")).or_default();
-    for instance in platform.declared.values().filter(|instance| instance.service.as_str() == "kafka") {
-        kafka.ready.insert(instance.id.clone(), Verdict::rejected("it rejects the value of secret `broker`"));
+    for name in ["node1", "node2", "node3"] {
+        reject_login(&mut running, name);
     }
-    let waiving = |rules: &[&str]| {
-        let waivers = rules.iter().map(|rule| (Name::new(rule).expect("a name"), "it is lost".to_owned())).collect();
-        checked(&platform, &running, &PlanOptions { waivers, ..PlanOptions::default() })
-    };
-    let refused = waiving(&["opensearch.root", "unasked"]);
+    let refused = waiving(&platform, &running, &["unasked"]);
     assert!(asks_for_outage(&refused) && !refused.applyable(), "{:?}", refused.refusals);
-    let plan = waiving(&["opensearch.root", "unasked", "kafka.outage"]);
+    let plan = waiving(&platform, &running, &["unasked", "kafka.outage"]);
     assert!(plan.applyable(), "{:?}", plan.refusals);
     let stops_all = plan.steps.iter().filter(|step| step.id.0.starts_with("stop kafka@")).count();
     assert_eq!(stops_all, 3);
+}
+
+#[test]
+fn one_broker_that_has_missed_the_new_password_is_repaired_without_an_outage() {
+    let platform = secured(secret("broker", NEW));
+    let (mut running, mut earlier) = (converged(&platform), converged(&secured(secret("broker", OLD))));
+    let late = host(&mut earlier, "node3").instances["kafka"].clone();
+    host(&mut running, "node3").instances.insert("kafka".to_owned(), late);
+    reject_login(&mut running, "node3");
+    let plan = waiving(&platform, &running, &["unasked"]);
+    assert!(plan.applyable(), "{:?}", plan.refusals);
+    assert!(plan.steps.iter().any(|step| step.id.0 == "roll kafka@node3"));
 }
 
 #[test]

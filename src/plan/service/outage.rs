@@ -25,8 +25,9 @@ impl<'a> OutageCauses<'a> {
         if declared.module.upgrade.outages.is_empty() {
             return None;
         }
-        let changed =
-            service.work().filter(|facts| facts.is_free() && (facts.is_changed() || service.is_doubtful(facts)));
+        // Beside an instance that is up, a doubtful one is repaired alone. Without one, all may just reject es_cluster's login.
+        let may_serve = |facts: &Facts<'_>| facts.is_changed() || service.up.is_empty() && service.is_doubtful(facts);
+        let changed = service.work().filter(|facts| facts.is_free() && may_serve(facts));
         let context_of_rules = |facts: &Facts<'_>| {
             let observed = facts.observed?;
             Some(facts.declared.in_outage_rules(&ran_with(observed)?, &observed.applied))

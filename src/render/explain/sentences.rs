@@ -104,16 +104,6 @@ pub(super) fn requirement(row: &RequirementRow) -> String {
     }
 }
 
-/// A template with `{{ … }}` for each expression that is too long to read, as those are that use several `let`.
-fn without_long_tags(template: &str) -> String {
-    const LONGEST_TAG: usize = 60;
-    let shorten = |piece: &str| match piece.split_once("{{") {
-        Some((text, tag)) if tag.len() > LONGEST_TAG => format!("{text}{{{{ … }}}}"),
-        _ => piece.to_owned(),
-    };
-    template.split_inclusive("}}").map(shorten).collect()
-}
-
 pub(super) fn source(source: &ArtifactSource) -> String {
     let mut text = match &source.kind {
         SourceKind::File { name } => format!("file {}", name.0.value),
@@ -136,7 +126,6 @@ pub(super) fn source(source: &ArtifactSource) -> String {
         }
         SourceKind::System { program } => format!("{}, which is already on the host", program.0.value),
     };
-    text = without_long_tags(&text);
     text.extend(source.processor_map.iter().map(|(ours, theirs)| format!(", {theirs} for {ours}")));
     if let Some(when) = &source.when {
         text.push_str(", when ");

@@ -195,7 +195,7 @@ fn every_command_is_understood() {
             let named_alone = |wrong: &clap::Error| {
                 wrong.kind() == ErrorKind::MissingRequiredArgument || wrong.to_string().contains("none was supplied")
             };
-            if let Some(wrong) = wrong.filter(|wrong| !named_alone(wrong) && wrong.kind() != ErrorKind::DisplayHelp) {
+            if let Some(wrong) = wrong.filter(|wrong| !named_alone(wrong) && wrong.use_stderr()) {
                 panic!("{}: `{command}`: {wrong}", page.display());
             }
         }

@@ -20,6 +20,8 @@ from runner import Runner
 from search_service import Problem, SearchService
 
 MODULES = Path(__file__).resolve().parents[2] / "modules"
+# What a search answers when every shard has answered in time.
+WHOLE = {"timed_out": False, "_shards": {"total": 1, "successful": 1}}
 
 
 class SecuredService(SearchService):
@@ -138,7 +140,7 @@ class Programs(unittest.TestCase):
 
     def test_the_probe_of_elastalert_needs_no_package_of_the_host_and_writes_nothing(self):
         service = self.start("127.0.0.1")
-        found = {"hits": {"total": {"value": 1}}, "aggregations": {"last": {"value": 86400000}}}
+        found = {**WHOLE, "hits": {"total": {"value": 1}}, "aggregations": {"last": {"value": 86400000}}}
         service.prepared["/own_status,own/_search"] = found
         config = self.install_elastalert(service)
         self.assertEqual(self.probe_elastalert(), (0, "rules ran at 1970-01-02T00:00:00Z on node2\n"))
@@ -156,7 +158,7 @@ class Programs(unittest.TestCase):
 
         def probe_after_run_at(millis):
             def search(_method, _url, body):
-                return {"hits": {"total": int(millis >= body["query"]["range"]["@timestamp"]["gte"])}}
+                return {**WHOLE, "hits": {"total": int(millis >= body["query"]["range"]["@timestamp"]["gte"])}}
 
             service.ask = search
             return self.probe_elastalert()

@@ -25,9 +25,11 @@ impl<'a> OutageCauses<'a> {
         if declared.module.upgrade.outages.is_empty() {
             return None;
         }
-        // Beside an instance that is up, a doubtful one is repaired alone. Without one, all may just reject es_cluster's login.
-        let may_serve = |facts: &Facts<'_>| facts.is_changed() || service.up.is_empty() && service.is_doubtful(facts);
-        let changed = service.work().filter(|facts| facts.is_free() && may_serve(facts));
+        // If no instance is ready, all may be serving and only reject es_cluster's login, so the doubtful ones count too.
+        // If one is ready, the login works: a doubtful instance is then broken, and is repaired alone.
+        let none_is_ready = service.up.is_empty();
+        let counts = |facts: &Facts<'_>| facts.is_changed() || none_is_ready && service.is_doubtful(facts);
+        let changed = service.work().filter(|facts| facts.is_free() && counts(facts));
         let context_of_rules = |facts: &Facts<'_>| {
             let observed = facts.observed?;
             Some(facts.declared.in_outage_rules(&ran_with(observed)?, &observed.applied))

@@ -41,6 +41,7 @@ fn reject_login(inventory: &mut Inventory, host: &str) {
     let broker = InstanceId::new(RoleId::new("kafka").expect("a name"), HostName::new(host).expect("a name"));
     let answers = inventory.services.entry(ServiceName::new("kafka").expect("a name")).or_default();
     answers.ready.insert(broker, Verdict::rejected("it rejects the value of secret `broker`"));
+    answers.healthy = Some(Verdict::rejected("a broker rejects the value of secret `broker`"));
 }
 
 fn asks_for_outage(plan: &Plan) -> bool {
@@ -95,16 +96,31 @@ fn the_waiver_for_brokers_that_reject_the_login_does_not_replace_the_outage() {
     assert_eq!(stops_all, 3);
 }
 
-#[test]
-fn one_broker_that_has_missed_the_new_password_is_repaired_without_an_outage() {
+/// The plan with the waiver `unasked`, when these brokers have missed the new password and the others have it.
+fn plan_after_missed_password(late_hosts: &[&str]) -> Plan {
     let platform = secured(secret("broker", NEW));
     let (mut running, mut earlier) = (converged(&platform), converged(&secured(secret("broker", OLD))));
-    let late = host(&mut earlier, "node3").instances["kafka"].clone();
-    host(&mut running, "node3").instances.insert("kafka".to_owned(), late);
-    reject_login(&mut running, "node3");
-    let plan = waiving(&platform, &running, &["unasked"]);
+    for name in late_hosts {
+        let late = host(&mut earlier, name).instances["kafka"].clone();
+        host(&mut running, name).instances.insert("kafka".to_owned(), late);
+        reject_login(&mut running, name);
+    }
+    waiving(&platform, &running, &["unasked"])
+}
+
+#[test]
+fn one_broker_that_has_missed_the_new_password_is_repaired_without_an_outage() {
+    let plan = plan_after_missed_password(&["node3"]);
     assert!(plan.applyable(), "{:?}", plan.refusals);
-    assert!(plan.steps.iter().any(|step| step.id.0 == "roll kafka@node3"));
+    let rolled: Vec<String> =
+        plan.steps.iter().flat_map(|step| step.kind.rolls()).map(|roll| roll.instance.to_string()).collect();
+    assert_eq!(rolled, ["kafka@node3"]);
+}
+
+/// The first of them could not get in sync with the second one.
+#[test]
+fn two_brokers_that_have_missed_the_new_password_need_an_outage_beside_a_ready_one() {
+    assert!(asks_for_outage(&plan_after_missed_password(&["node2", "node3"])));
 }
 
 #[test]

@@ -19,29 +19,15 @@ const HELP: &str = "choose a time at which the service may be down";
 pub(in crate::plan) struct OutageCauses<'a>(Vec<(&'a OutageRule, Result<Context, ExprError>)>);
 
 impl<'a> OutageCauses<'a> {
-    /// `None` if the service needs no outage. Only instances that may serve count: the others are repaired together anyway.
+    /// `None` if the service needs no outage. Instances that are surely broken ask for none: they are repaired together anyway.
     pub(in crate::plan) fn of(service: &Service<'_, 'a>) -> Option<Self> {
-        let declared = service.declared;
-        if declared.module.upgrade.outages.is_empty() {
-            return None;
-        }
-        // If no instance is ready, all may be serving and only reject es_cluster's login, so the doubtful ones count too.
-        // If one is ready, the login works: a doubtful instance is then broken, and is repaired alone.
-        let none_is_ready = service.up.is_empty();
-        let counts = |facts: &Facts<'_>| facts.is_changed() || none_is_ready && service.is_doubtful(facts);
-        let changed = service.work().filter(|facts| facts.is_free() && counts(facts));
-        let context_of_rules = |facts: &Facts<'_>| {
-            let observed = facts.observed?;
-            Some(facts.declared.in_outage_rules(&ran_with(observed)?, &observed.applied))
-        };
-        let contexts: Vec<Context> = changed.filter_map(context_of_rules).collect();
+        let changes_while_serving = |facts: &&Facts<'_>| facts.is_changed() || service.is_doubtful(facts);
         let cause = |rule: &'a OutageRule| {
-            let judged = |context: &Context| {
-                context.eval_bool(&rule.condition.0).map(|holds| holds.then(|| context.clone())).transpose()
-            };
-            Some((rule, contexts.iter().find_map(judged)?))
+            let mut changing = service.work().filter(|facts| facts.is_free()).filter(changes_while_serving);
+            let (facts, context) = changing.find_map(|facts| Some((facts, context_if_holding(rule, facts)?)))?;
+            (!is_left_behind(service, rule, facts)).then_some((rule, context))
         };
-        let causes: Vec<_> = declared.module.upgrade.outages.iter().filter_map(cause).collect();
+        let causes: Vec<_> = service.declared.module.upgrade.outages.iter().filter_map(cause).collect();
         (!causes.is_empty()).then_some(Self(causes))
     }
 
@@ -79,6 +65,22 @@ impl<'a> OutageCauses<'a> {
             service.safety.refuse(called.as_str(), message, &help);
         }
     }
+}
+
+/// The context of the rule for this instance; `None` if the rule does not hold.
+fn context_if_holding(rule: &OutageRule, facts: &Facts<'_>) -> Option<Result<Context, ExprError>> {
+    let observed = facts.observed?;
+    let context = facts.declared.in_outage_rules(&ran_with(observed)?, &observed.applied);
+    context.eval_bool(&rule.condition.0).map(|holds| holds.then_some(context)).transpose()
+}
+
+/// Whether an instance is not ready, and is the only running one that lacks the change. It is then repaired alone.
+fn is_left_behind(service: &Service<'_, '_>, rule: &OutageRule, facts: &Facts<'_>) -> bool {
+    let runs_beside = |other: &&Facts<'_>| other.id() != facts.id() && other.running().is_some();
+    let others: Vec<&Facts<'_>> = service.instances().filter(runs_beside).collect();
+    service.is_doubtful(facts)
+        && !others.is_empty()
+        && others.iter().all(|other| context_if_holding(rule, other).is_none())
 }
 
 /// Refuses the outage while an instance would keep running as it is: it is held, not selected, or removed.

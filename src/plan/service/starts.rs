@@ -98,7 +98,8 @@ impl<'p, 'a> Service<'p, 'a> {
         let with = |is_wanted: fn(&Facts<'_>) -> bool| work.iter().copied().filter(move |facts| is_wanted(facts));
         let (on_trial, waiting): (Vec<_>, Vec<_>) =
             with(|facts| facts.level == ChangeLevel::Wait).partition(|facts| facts.is_up());
-        let (doubtful, stuck): (Vec<_>, Vec<_>) = with(is_unready_and_changes).partition(|facts| self.may_serve(facts));
+        let (doubtful, stuck): (Vec<_>, Vec<_>) =
+            with(is_unready_and_changes).partition(|facts| self.is_doubtful(facts));
         self.notes.extend(waiting.iter().copied().map(waited_for));
         // Without a member that is up nothing can join. The refusal is waived where the others wait for a voter that has joined.
         let can_join = |facts: &&Facts<'_>| !self.up.is_empty() && joins::must_join(self.known, facts);

@@ -8,6 +8,7 @@
 mod accounts;
 mod acls;
 mod admin;
+mod anchor;
 mod batch;
 mod compact;
 mod configs;

@@ -3,10 +3,10 @@
 //! A broker tells of a credential only its mechanism and its rounds. So the rounds mark what es_cluster has made, and a login
 //! shows whether the password is the declared one. The mark is a part of the credential: no record can be lost.
 
-use super::acls;
 use super::credentials::{self, Credential, ExistingAccounts};
 use super::peers::BrokerPeers;
 use super::sasl::ScramMechanism;
+use super::{acls, anchor};
 use crate::model::{Hidden, SecretRef};
 use crate::probe::answer::ProbeError;
 use crate::remote::Stream;
@@ -120,7 +120,13 @@ pub(super) async fn exchange(
     if !change {
         return Ok(body(&differences));
     }
-    for (name, _) in differences.iter().filter(|(_, difference)| !difference.stays()) {
+    let changed: Vec<&String> =
+        differences.iter().filter(|(_, difference)| !difference.stays()).map(|(name, _)| name).collect();
+    if !changed.is_empty() {
+        let in_use = existing.values().flatten().map(|credential| credential.mechanism);
+        anchor::provide(stream, &existing, in_use.chain(declared.mechanisms.keys().copied()).collect()).await?;
+    }
+    for name in changed {
         declared.converge(stream, peers, name, existing.get(name).map_or(&[][..], Vec::as_slice)).await?;
     }
     for _ in 0..READS {

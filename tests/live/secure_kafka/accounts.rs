@@ -4,8 +4,11 @@ use super::{PASSWORD, SECURED, TOPIC, converge, lab, login, serves, write};
 use crate::lab::{Lab, until};
 use crate::listeners::can_write;
 use std::fs;
+use std::path::PathBuf;
 use std::process::Command;
 use std::time::Duration;
+
+const APP: &str = r#"account "app" password="app" reads="accept-*" writes="accept-*""#;
 
 /// Runs a tool of Kafka with the brokers' own login, and returns what it prints.
 fn tool(lab: &Lab, class: &str, arguments: &[&str]) -> String {
@@ -26,6 +29,15 @@ fn tool(lab: &Lab, class: &str, arguments: &[&str]) -> String {
     String::from_utf8_lossy(&ran.stdout).into_owned()
 }
 
+/// Makes the account `other` with Kafka's own tool, and returns its login.
+fn add_account_by_hand(lab: &Lab) -> PathBuf {
+    let arguments = ["--alter", "--add-config", "SCRAM-SHA-512=[password=theirs]", "--user", "other"];
+    tool(lab, "org.apache.kafka.tools.ConfigCommand", &arguments);
+    let theirs = login(lab, "other", "theirs");
+    until("the account", Duration::from_mins(1), || serves(lab, 9092, &[&theirs]));
+    theirs
+}
+
 #[test]
 #[ignore = "a broker, and Kafka's tools"]
 fn accounts_follow_the_file_without_a_restart_and_those_of_others_stay() {
@@ -42,10 +54,7 @@ fn accounts_follow_the_file_without_a_restart_and_those_of_others_stay() {
     lab.esapply(&[]).expect(0);
     assert!(serves(&lab, 9092, &[&login(&lab, "app", "an0ther one")]) && !serves(&lab, 9092, &[&first]));
 
-    let by_hand = ["--alter", "--add-config", "SCRAM-SHA-512=[password=theirs]", "--user", "other"];
-    tool(&lab, "org.apache.kafka.tools.ConfigCommand", &by_hand);
-    let theirs = login(&lab, "other", "theirs");
-    until("the account", Duration::from_mins(1), || serves(&lab, 9092, &[&theirs]));
+    let theirs = add_account_by_hand(&lab);
     lab.esplan(&["--detailed-exitcode"]).expect(0);
     assert!(!can_write(&lab, &theirs, &broker), "it has no permissions");
     lab.edit("// more", "account \"other\" password=\"app\" admin=#true");
@@ -53,7 +62,7 @@ fn accounts_follow_the_file_without_a_restart_and_those_of_others_stay() {
     assert!(serves(&lab, 9092, &[&theirs]));
 
     lab.edit("admin=#true", "admin=#true take-over=#true");
-    lab.edit("account \"app\" password=\"app\" reads=\"accept-*\" writes=\"accept-*\"", "");
+    lab.edit(APP, "");
     let applied = lab.esapply(&[]).expect(0).text();
     assert!(applied.contains("app is not declared, and is deleted; other is taken over"), "{applied}");
     assert!(can_write(&lab, &login(&lab, "other", "an0ther one"), &broker));
@@ -62,4 +71,20 @@ fn accounts_follow_the_file_without_a_restart_and_those_of_others_stay() {
     assert!(permissions.contains("User:other") && !permissions.contains("User:app"), "{permissions}");
     lab.esplan(&["--detailed-exitcode"]).expect(0);
     assert_eq!(lab.pid("kafka", "node1"), pid);
+}
+
+/// Kafka replays `app` before the other names, which is the order that loses them. No run could make `other` again.
+#[test]
+#[ignore = "two starts of a broker"]
+fn a_restart_after_the_deletion_of_an_account_keeps_the_others() {
+    let (lab, _) = lab("anchor", &format!("kafka on=\"node1\" {{ {{small}}; {TOPIC}{SECURED}}}"));
+    converge(&lab);
+    let theirs = add_account_by_hand(&lab);
+    lab.edit(APP, "");
+    lab.esapply(&[]).expect(0);
+
+    let waivers = ["--waive", "quorum-outage=one node", "--waive", "kafka.only-copy=one node"];
+    lab.run("esapply", &[&["restart", "kafka", "--yes"][..], &waivers].concat()).expect(0);
+    assert!(serves(&lab, 9092, &[&theirs]));
+    assert!(!serves(&lab, 9092, &[&login(&lab, "app", PASSWORD)]));
 }

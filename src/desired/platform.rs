@@ -35,6 +35,10 @@ pub(super) fn render(
 ) -> Platform {
     let cluster = declaration.cluster;
     let mut drafts = draft::all(declaration, mistakes);
+    // A role whose software is not locked has no drafts, so the roles that need it would report it as undeclared.
+    let mut dropped_mistakes = Diagnostics::new();
+    let lacks_software = mistakes.iter().any(|mistake| mistake.code == Code::NotLocked);
+    let mistakes = if lacks_software { &mut dropped_mistakes } else { mistakes };
     host_logs::add(cluster, &mut drafts);
     tls_names::add(declaration, &mut drafts, mistakes);
     host_certificates::add(&mut drafts);

@@ -11,6 +11,9 @@ static LITERAL: LazyLock<Regex> = LazyLock::new(|| pattern(r#"(\B[-+!])?(?:"[^"]
 static COLON: LazyLock<Regex> = LazyLock::new(|| pattern(r"\s*:\s*"));
 static COMPARISON: LazyLock<Regex> = LazyLock::new(|| pattern(r"(?:^|[\s(])([a-z@][\w.]*)\s*([<>]=?)\s*(\d[^\s)]*)"));
 
+static FIELD_TERM: LazyLock<Regex> = LazyLock::new(|| pattern(r"^[a-z@][\w.]*:[\w.*-]+$"));
+static ASSIGNMENT: LazyLock<Regex> = LazyLock::new(|| pattern(r"^[a-z@][\w.]*=[\w.*-]+$"));
+
 #[expect(clippy::expect_used, reason = "the patterns are constants, and the tests use each")]
 fn pattern(text: &str) -> Regex {
     Regex::new(text).expect("a valid pattern")
@@ -23,6 +26,15 @@ fn joins_paths(query: &str) -> bool {
         let touches_word = query.get(literal.end()..).is_some_and(|rest| rest.starts_with(continues_path));
         literal.as_str().ends_with('/') && literal.as_str().contains(char::is_whitespace) && touches_word
     })
+}
+
+fn doubt_about(word: &str) -> Option<String> {
+    let meant = match word {
+        "and" | "or" | "not" => format!("the operator is {}", word.to_uppercase()),
+        _ if ASSIGNMENT.is_match(word) => format!("a field needs a colon, as in {}", word.replacen('=', ":", 1)),
+        _ => return None,
+    };
+    Some(format!("`{word}` was searched as text; {meant}"))
 }
 
 /// The part of a query between two brackets, or all of it.
@@ -64,6 +76,10 @@ pub struct QueryOutline {
     joins_paths: bool,
     /// `status >= 500` searches for two words. This is the comparison that was meant.
     meant_comparison: Option<String>,
+    /// Its terms of the form FIELD:VALUE that are not negated, and whose value is a plain word.
+    pub field_terms: Vec<String>,
+    /// Why a word is searched as text although it looks like an operator or a field. It may be meant as text.
+    pub doubt: Option<String>,
 }
 
 impl QueryOutline {
@@ -103,6 +119,11 @@ impl QueryOutline {
                 _ => {
                     group.add_clause(is_negated);
                     outline.searches_text |= !group.is_of_field && !word.contains(':');
+                    outline.doubt = outline.doubt.or_else(|| doubt_about(word));
+                    // An escaped character was replaced, and the word is then not in the query.
+                    if !is_negated && FIELD_TERM.is_match(word) && query.contains(word) {
+                        outline.field_terms.push(word.to_owned());
+                    }
                 }
             }
             follows_field = word.ends_with(':');
@@ -238,6 +259,20 @@ mod tests {
         for query in ["x:>=500", "x: >5", "x:(>=500 AND <600)", "x:(>1 <5)", "List<String>", r#""a > 5""#] {
             assert!(!is_refused(query), "{query}");
         }
+    }
+
+    #[test]
+    fn a_word_that_looks_like_an_operator_or_a_field_is_named() {
+        let doubt = |query| QueryOutline::of(query).doubt;
+        assert_eq!(doubt("a:b and c:d").unwrap(), "`and` was searched as text; the operator is AND");
+        assert!(doubt("a:b level=ERROR").unwrap().ends_with("as in level:ERROR"));
+        assert_eq!(doubt(r#""not found" AND fields:user.id=7 fields:"a=b""#), None);
+    }
+
+    #[test]
+    fn the_terms_of_fields_are_those_that_can_be_asked_alone() {
+        let outline = QueryOutline::of(r#"(source:shp OR host:db-1) NOT a:b -c:d e:"f g" h:(i j) k:l\/m n:>5 word"#);
+        assert_eq!(outline.field_terms, ["source:shp", "host:db-1"]);
     }
 
     #[test]

@@ -47,6 +47,16 @@ pub(crate) fn secured_with(modules: &KnownModules, broker: (String, Secret), edi
     platform.unwrap_or_else(|| panic!("{}", shown(found, &sources)))
 }
 
+#[test]
+fn a_version_that_is_not_locked_is_the_only_mistake_although_other_roles_need_its_service() {
+    let load = |file: &str| SHIPPED.load(&Golden(file), "golden.kdl").0.expect("a valid file");
+    let locked = file_with(&[r#"kafka on="node[1-3]"; opensearch on="node[1-3]""#, FLOW]);
+    let edited = load(&locked.replace("4.4.0", "4.3.0"));
+    let (_, found) = expand(&edited, &made_up_lock(&load(&locked).cluster), Digest::of(b""), &[].into());
+    let messages: Vec<&str> = found.iter().map(|mistake| mistake.message.as_str()).collect();
+    assert_eq!(messages, ["`kafka` 4.3.0 is not in `cluster.lock`"]);
+}
+
 /// The modules of a release, and today's ones that it lacks.
 fn pinned_in(release: &Path) -> KnownModules {
     let folder = |path: String, origin| ModuleFolder { path, origin, required: true };

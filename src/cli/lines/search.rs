@@ -21,6 +21,8 @@ const PAUSE: Duration = Duration::from_secs(1);
 const MOST_REMEMBERED: usize = 1_000_000;
 /// Of the lines that wait in memory for their order.
 const MOST_BYTES: usize = 256 << 20;
+/// After a search without a match, each of them costs a request.
+const MOST_TERMS_ASKED: usize = 4;
 
 pub(super) struct LineSearch<'a> {
     pub(super) store: LineStore<'a>,
@@ -95,11 +97,31 @@ impl LineSearch<'_> {
     }
 
     /// `total` is what an earlier request has counted, perhaps on another copy of the shards.
-    fn say_none(&mut self, total: u64) {
+    async fn say_none(&mut self, total: u64) {
         let contradiction = format!("the search service has counted {}, and then found none", lines(total));
         self.output.note_gaps((total > 0).then_some(contradiction));
         let part = if self.output.exit() == Exit::Done { "" } else { " in the part that was searched" };
         self.output.say(&format!("no line matches {}{part}; --since goes further back", self.window()));
+        if let Some(cause) = self.likely_cause_of_none().await {
+            self.output.say(&format!("note: {cause}"));
+        }
+    }
+
+    /// A word that may be mistyped, or a term that has no match even alone.
+    async fn likely_cause_of_none(&self) -> Option<String> {
+        let query = self.request.query.as_deref()?;
+        let outline = QueryOutline::of(query);
+        if outline.doubt.is_some() {
+            return outline.doubt;
+        }
+        for term in outline.field_terms.iter().filter(|term| *term != query).take(MOST_TERMS_ASKED) {
+            let alone = LineRequest { query: Some(term.clone()), ..self.request.clone() };
+            let found = self.store.find(&alone).await.ok()?;
+            if found.total == 0 && found.gaps.is_empty() {
+                return Some(format!("no line of that time has {term}"));
+            }
+        }
+        None
     }
 
     async fn first(&mut self, request: LineRequest, most: usize) -> Result<Vec<StoredLine>, CliError> {
@@ -129,7 +151,7 @@ impl LineSearch<'_> {
         let found = self.first(request, limit.saturating_add(1)).await?;
         print(found.iter().take(limit).rev().map(|line| self.output.line(line, None)))?;
         if found.is_empty() {
-            self.say_none(total);
+            self.say_none(total).await;
         } else if found.len() > limit {
             let all = lines(total.max(found.len() as u64));
             self.output.say(&format!("the newest {limit} of {all} {}; --limit shows more", self.window()));
@@ -141,7 +163,7 @@ impl LineSearch<'_> {
 
     pub(super) async fn around(&mut self, each_side: usize, total: u64) -> Result<(), CliError> {
         let Some(newest) = self.first(LineRequest { backwards: true, ..self.request.clone() }, 1).await?.pop() else {
-            self.say_none(total);
+            self.say_none(total).await;
             return Ok(());
         };
         let in_file = LineRequest { beside: Some(newest.document), ..LineRequest::default() };
@@ -180,7 +202,7 @@ impl LineSearch<'_> {
         self.output.note_gaps((uncounted > 0).then(|| format!("the counts leave out {}", lines(uncounted))));
         print(self.output.counts(&found.counts))?;
         if found.total == 0 {
-            self.say_none(total);
+            self.say_none(total).await;
             return Ok(());
         }
         let mut parts = vec![format!("{} {}", lines(found.total), self.window())];

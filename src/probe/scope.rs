@@ -97,15 +97,25 @@ impl<'a> ProbeScope<'a> {
         Some(Self { members, ..self.clone() })
     }
 
+    /// The same scope for a probe that needs none of the members' own ports: it is about what they are declared to be.
+    pub(super) fn as_declared(&self) -> Self {
+        let members = self.members.iter().map(|member| self.declared_form(member)).collect();
+        Self { members, subject: self.subject.map(|subject| self.declared_form(subject)), ..self.clone() }
+    }
+
+    /// The declared instance in place of one that its host has reported with other ports.
+    fn declared_form(&self, instance: &'a Instance) -> &'a Instance {
+        let reported = self.platform.running_elsewhere.get(&instance.id);
+        let is_reported = reported.is_some_and(|reported| std::ptr::eq(reported, instance));
+        self.platform.declared.get(&instance.id).filter(|_| is_reported).unwrap_or(instance)
+    }
+
     /// The scope with the instances of the service that a probe names in `of`; `None` for a probe of the service itself.
     pub(super) fn of_used_service(&self, probe: &Probe) -> Option<Self> {
         // The names in an `about.json` come from a host, so the declared ones are preferred. A removed instance still asks
         // with its own names if it is the subject, or if no declared member is left.
         let declared = self.members.iter().find(|member| self.platform.declared.contains_key(&member.id));
-        let mut asking = self.subject.or(declared.or(self.members.first()).copied())?;
-        if self.platform.running_elsewhere.get(&asking.id).is_some_and(|reported| std::ptr::eq(reported, asking)) {
-            asking = self.platform.declared.get(&asking.id)?;
-        }
+        let asking = self.declared_form(self.subject.or(declared.or(self.members.first()).copied())?);
         let name = asking.used_service(probe.of.as_ref()?)?;
         let ours = self.platform.services.get(&name).into_iter().flat_map(|service| &service.instances);
         let mut members: Vec<_> = ours.filter_map(|id| self.running.now(self.platform, id)).collect();
@@ -151,7 +161,8 @@ impl<'a> ProbeScope<'a> {
     }
 
     async fn judge_members(&self, probe: &Probe) -> ProbeResult {
-        self.of_used_service(probe).as_ref().unwrap_or(self).judge_chosen(probe).await
+        let scope = self.of_used_service(probe).or_else(|| probe.kind.needs_no_instance().then(|| self.as_declared()));
+        scope.as_ref().unwrap_or(self).judge_chosen(probe).await
     }
 
     async fn judge_chosen(&self, probe: &Probe) -> ProbeResult {

@@ -20,8 +20,9 @@ impl Prober {
 
     pub(super) async fn read_preview(&self, service: &ServiceName) -> Vec<String> {
         let Ok(service) = self.service(service) else { return Vec::new() };
-        let scope = self.scope(self.instances_now(&service.instances), None);
         let Some(preview) = &service.module.preview else { return Vec::new() };
+        let scope = self.scope(self.instances_now(&service.instances), None);
+        let scope = if preview.read.probe.of.is_some() { scope.as_declared() } else { scope };
         let texts = |value| serde_json::from_value(value).map_err(|_| "its value is no list of texts".to_owned());
         let lines: Result<Vec<String>, String> = match applying(preview.when.as_ref(), &preview.read, &scope) {
             Ok(Some((_, scope))) => ask(&preview.read, &scope).await.and_then(texts),

@@ -67,7 +67,7 @@ fn job_status(name: String, places: &[&DesiredJob], reports: &JobReports) -> Job
         (Some(run), ..) if !is_bad => format!("running on {}", run.host.as_deref().unwrap_or("a host")),
         (None, Some((host, report)), _) => format!("late: {host}: {}", printable(&report.waits, LONGEST)),
         (.., Some(run)) => outcome(run),
-        _ => "has not run yet".to_owned(),
+        _ => "has had no scheduled run yet".to_owned(),
     };
     let healthy = !is_bad && (waits.is_none() || running.is_some());
     JobStatus { job: name, healthy, verdict, next: Some(printable(&newest.next, LONGEST)), runs }

@@ -40,6 +40,17 @@ fn the_first_plan_says_what_each_source_reads(platform: &FilePlatform) {
     set_mode(0o644).expect("a mode");
 }
 
+/// With other ports the running instance is probed as its host reports it, which is without its files and its new sources.
+fn a_plan_that_opens_a_port_says_what_a_new_source_reads(platform: &FilePlatform) {
+    platform.append("new.log", "new\n");
+    let file = platform.folder.join("new.log");
+    let added = format!("syslog-port 15514; logs \"new\" files=\"{}\"; logs \"typo\"", file.display());
+    platform.lab.edit("logs \"typo\"", &added);
+    let plan = platform.lab.esplan(&[]).expect(0).text();
+    assert!(plan.contains("\"new\" matches 1 file with 4 bytes") && !plan.contains("can't be read"), "{plan}");
+    platform.lab.edit(&added, "logs \"typo\"");
+}
+
 fn ordinary_files_arrive_once(platform: &FilePlatform) {
     let app = platform.folder.join("app");
     assert!(Command::new("mkfifo").arg(app.join(".stdout.fifo")).status().expect("mkfifo").success());
@@ -121,6 +132,7 @@ fn every_file_arrives_once_or_is_named() {
     the_first_plan_says_what_each_source_reads(&platform);
     platform.lab.esapply(&[]).expect(0);
     platform.lab.esplan(&["status"]).expect(0);
+    a_plan_that_opens_a_port_says_what_a_new_source_reads(&platform);
     ordinary_files_arrive_once(&platform);
     a_skipped_part_is_named_and_indexed_again(&platform);
     files_that_are_rotated_in_a_pause_arrive_or_are_named(&platform);

@@ -181,7 +181,7 @@ impl Platform {
         self.machines().inside("node2", "chmod 600 /opt/apps/flood.log; mv /opt/apps/flood.log /opt/apps/flood.log.1");
         self.machines().inside("node2", "echo closed >/opt/apps/flood.log; chmod 600 /opt/apps/flood.log");
         for words in [
-            "lines of the last 1h that match source:app AND level:ERROR: 3; esplan lines 'source:app AND level:ERROR'",
+            "lines of the last 1h that match `source:app AND level:ERROR`: 3; esplan lines 'source:app AND level:ERROR'",
             "the certificate of parameter search-ca expires in 4d, and es_cluster can't renew it; esplan status",
             "certificates have not been renewed, and the first one expires in 0d; esapply",
             "the job backup of opensearch has failed; esplan jobs opensearch/backup",

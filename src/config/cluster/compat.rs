@@ -117,7 +117,10 @@ pub(super) fn missing(cluster: &Cluster, modules: &VersionModules, broken: &[Mod
             let diag = Diag::at(Code::Missing, role.module.span, format!("`{name}` has no version"));
             let help = match fitting(cluster, role, module, name, cx) {
                 Some(versions) => format!("add {versions} to the role: version {name}=\"…\""),
-                None => format!("add a line to `versions`: {name} \"…\""),
+                None => {
+                    let newest = used.release.tested.first().map_or("…", |version| version.as_str());
+                    format!("add a line to `versions`: {name} \"{newest}\"")
+                }
             };
             cx.report(diag.label(label).help(help));
         }

@@ -28,10 +28,12 @@ fn joins_paths(query: &str) -> bool {
     })
 }
 
-fn doubt_about(word: &str) -> Option<String> {
+fn doubt_about(word: &str, group: &ClauseGroup) -> Option<String> {
     let meant = match word {
         "and" | "or" | "not" => format!("the operator is {}", word.to_uppercase()),
-        _ if ASSIGNMENT.is_match(word) => format!("a field needs a colon, as in {}", word.replacen('=', ":", 1)),
+        _ if !group.is_of_field && ASSIGNMENT.is_match(word) => {
+            format!("a field needs a colon, as in {}", word.replacen('=', ":", 1))
+        }
         _ => return None,
     };
     Some(format!("`{word}` was searched as text; {meant}"))
@@ -42,6 +44,8 @@ fn doubt_about(word: &str) -> Option<String> {
 struct ClauseGroup {
     /// Its words are values of a named field.
     is_of_field: bool,
+    /// It, or a group around it, follows a NOT.
+    is_negated: bool,
     /// Those without NOT.
     clauses: usize,
     ors: usize,
@@ -106,8 +110,11 @@ impl QueryOutline {
                 "+" | "-" | "!" => group.add_clause(false),
                 "(" => {
                     group.add_clause(is_negated);
-                    let inner =
-                        ClauseGroup { is_of_field: group.is_of_field || follows_field, ..ClauseGroup::default() };
+                    let inner = ClauseGroup {
+                        is_of_field: group.is_of_field || follows_field,
+                        is_negated: group.is_negated || is_negated,
+                        ..ClauseGroup::default()
+                    };
                     outer_groups.push(std::mem::replace(&mut group, inner));
                 }
                 ")" => {
@@ -119,9 +126,9 @@ impl QueryOutline {
                 _ => {
                     group.add_clause(is_negated);
                     outline.searches_text |= !group.is_of_field && !word.contains(':');
-                    outline.doubt = outline.doubt.or_else(|| doubt_about(word));
+                    outline.doubt = outline.doubt.or_else(|| doubt_about(word, &group));
                     // An escaped character was replaced, and the word is then not in the query.
-                    if !is_negated && FIELD_TERM.is_match(word) && query.contains(word) {
+                    if !is_negated && !group.is_negated && FIELD_TERM.is_match(word) && query.contains(word) {
                         outline.field_terms.push(word.to_owned());
                     }
                 }
@@ -266,12 +273,13 @@ mod tests {
         let doubt = |query| QueryOutline::of(query).doubt;
         assert_eq!(doubt("a:b and c:d").unwrap(), "`and` was searched as text; the operator is AND");
         assert!(doubt("a:b level=ERROR").unwrap().ends_with("as in level:ERROR"));
-        assert_eq!(doubt(r#""not found" AND fields:user.id=7 fields:"a=b""#), None);
+        assert_eq!(doubt(r#""not found" AND fields:user.id=7 fields:"a=b" fields:(a=b)"#), None);
     }
 
     #[test]
     fn the_terms_of_fields_are_those_that_can_be_asked_alone() {
-        let outline = QueryOutline::of(r#"(source:shp OR host:db-1) NOT a:b -c:d e:"f g" h:(i j) k:l\/m n:>5 word"#);
+        let outline =
+            QueryOutline::of(r#"(source:shp OR host:db-1) NOT a:b NOT (o:p) -c:d e:"f g" h:(i j) k:l\/m n:>5 word"#);
         assert_eq!(outline.field_terms, ["source:shp", "host:db-1"]);
     }
 

@@ -18,12 +18,16 @@ pub(super) fn headline(plan: &Plan) -> String {
     }
     let nothing_to_do = changes == 0 && plan.steps.is_empty();
     let failed = plan.failed_changes();
+    // `unobserved` does not count the hosts of `--without`.
+    let left_out = plan.changes.iter().filter(|change| matches!(change, Change::Unobserved { .. })).count();
     if nothing_to_do && failed > 0 {
         _ = write!(line, "not as declared, {} held", count(failed, "failed change"));
     } else if nothing_to_do && plan.may_lack_steps() {
         line.push_str("no known change, but not all settings could be read");
     } else if nothing_to_do && unobserved > 0 {
         _ = write!(line, "no known change on {}", count(hosts, "host"));
+    } else if nothing_to_do && left_out > 0 {
+        _ = write!(line, "nothing to do on {}, {left_out} left out", count(hosts, "host"));
     } else if nothing_to_do {
         let held = plan.changes.iter().filter(|change| matches!(change, Change::Held { .. })).count();
         let (hosts, instances) = (count(hosts, "host"), count(instances.saturating_sub(held), "instance"));

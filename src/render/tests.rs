@@ -54,6 +54,16 @@ fn broken_instances_and_leftovers_are_shown_in_plan_and_status() {
 }
 
 #[test]
+fn the_instances_of_a_host_that_is_left_out_are_not_called_as_declared() {
+    let platform = platform_of(&example_roles());
+    let mut inventory = converged(&platform);
+    let (dead, _) = inventory.hosts.pop_last().expect("a host");
+    let options = PlanOptions { without: [dead].into(), ..PlanOptions::default() };
+    let (plan, _) = plan(&PlanInput { platform: &platform, inventory: &inventory, options: &options });
+    assert_eq!(headline::headline(&plan), "test: nothing to do on 2 hosts, 1 left out");
+}
+
+#[test]
 fn nothing_to_do_is_one_line() {
     let platform = platform_of(&example_roles());
     assert_eq!(

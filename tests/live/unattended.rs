@@ -164,11 +164,17 @@ impl Platform {
         append(&errors, "ERROR the cart is lost\n".repeat(2).as_bytes());
         until("two errors", PATIENCE, || lab.esplan(&["lines", "level:ERROR"]).stdout.lines().count() == 2);
         self.declare_alerts_and_short_certificates();
-        let plan = lab.esplan(&[]).expect(0).text().split_whitespace().collect::<Vec<_>>().join(" ");
-        assert!(
-            plan.contains("alert ManyErrors would have fired 0 times in the last 7d; lines that match: 2"),
-            "{plan}"
-        );
+        let assert_history_in_plan = || {
+            let plan = lab.esplan(&[]).expect(0).text().split_whitespace().collect::<Vec<_>>().join(" ");
+            let history = "alert ManyErrors would have fired 0 times in the last 7d; lines that match: 2";
+            assert!(plan.contains(history), "{plan}");
+        };
+        assert_history_in_plan();
+        // With other ports the indexers are probed as their hosts report them, which is without the alert.
+        let with_new_port = format!("{MANY_ERRORS}; metrics-port 18889");
+        lab.edit(MANY_ERRORS, &with_new_port);
+        assert_history_in_plan();
+        lab.edit(&with_new_port, MANY_ERRORS);
         let indexer = lab.pid("indexer", "node2");
         lab.esapply(&[]).expect(0);
         assert_eq!(lab.pid("indexer", "node2"), indexer, "an alert restarts no indexer");

@@ -107,13 +107,11 @@ impl LineSearch<'_> {
         }
     }
 
-    /// A word that may be mistyped, or a term that has no match even alone.
+    /// A term that has no match even alone, or a word that may be mistyped.
     async fn likely_cause_of_none(&self) -> Option<String> {
-        let query = self.request.query.as_deref()?;
+        let is_whole = self.output.exit() == Exit::Done;
+        let query = self.request.query.as_deref().filter(|_| is_whole)?;
         let outline = QueryOutline::of(query);
-        if outline.doubt.is_some() {
-            return outline.doubt;
-        }
         for term in outline.field_terms.iter().filter(|term| *term != query).take(MOST_TERMS_ASKED) {
             let alone = LineRequest { query: Some(term.clone()), ..self.request.clone() };
             let found = self.store.find(&alone).await.ok()?;
@@ -121,7 +119,7 @@ impl LineSearch<'_> {
                 return Some(format!("no line of that time has {term}"));
             }
         }
-        None
+        outline.doubt
     }
 
     async fn first(&mut self, request: LineRequest, most: usize) -> Result<Vec<StoredLine>, CliError> {

@@ -118,7 +118,10 @@ pub(super) fn missing(cluster: &Cluster, modules: &VersionModules, broken: &[Mod
             let help = match fitting(cluster, role, module, name, cx) {
                 Some(versions) => format!("add {versions} to the role: version {name}=\"…\""),
                 None => {
-                    let newest = used.release.tested.first().map_or("…", |version| version.as_str());
+                    // An external service needs the version that it runs.
+                    let is_external = cluster.external.iter().any(|external| external.id == role.id);
+                    let newest = used.release.tested.first().filter(|_| !is_external);
+                    let newest = newest.map_or("…", |version| version.as_str());
                     format!("add a line to `versions`: {name} \"{newest}\"")
                 }
             };

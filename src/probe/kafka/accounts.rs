@@ -187,8 +187,8 @@ impl DeclaredAccounts {
             };
             Some((account.name.clone(), difference))
         });
-        let undeclared =
-            existing.iter().filter(|(name, credentials)| is_ours(credentials) && self.account(name).is_none());
+        let ours = existing.iter().filter(|(name, credentials)| is_ours(credentials) && *name != anchor::NAME);
+        let undeclared = ours.filter(|(name, _)| self.account(name).is_none());
         let undeclared = undeclared.map(|(name, _)| {
             let is_kept = self.keep.as_ref().is_some_and(|pattern| pattern.0.is_match(name));
             (name.clone(), if is_kept { AccountDifference::Retired } else { AccountDifference::Undeclared })

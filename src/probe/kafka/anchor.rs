@@ -13,9 +13,9 @@ use data_encoding::BASE64;
 use std::collections::BTreeSet;
 
 /// Its `hashCode` is 0, so it is in the first bucket. Within a bucket the name that was written first comes first.
-const NAME: &str = "es_cluster-anchor-epupasl";
+pub(super) const NAME: &str = "es_cluster-anchor-epupasl";
 
-/// Kafka's lowest number. With our own mark, a run would delete the account as undeclared.
+/// Kafka's lowest number. With our own mark, an earlier release would delete the account as undeclared.
 const ROUNDS: u32 = 4096;
 
 /// Gives the account a random password for each of these mechanisms that it lacks. Call it before any other change of accounts.

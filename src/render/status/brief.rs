@@ -140,7 +140,7 @@ impl Status {
         if !self.causes.is_empty() {
             let found: Vec<&RootCause> = self.causes.iter().collect();
             let (summary, next) = (causes::summary(&found), causes::next_command(&found, "`esplan`"));
-            return format!("not healthy, because {summary}{not_serving}; {next}");
+            return format!("not healthy, because {summary}{not_serving}; {next}; see `esplan manual problems`");
         }
         let unhealthy = self.services.iter().find(|service| !service.healthy);
         let next = match (broken.first().map(|one| (one.state, &one.instance)), unhealthy) {

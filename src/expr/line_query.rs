@@ -41,6 +41,7 @@ fn doubt_about(word: &str, group: &ClauseGroup) -> Option<String> {
 
 /// The part of a query between two brackets, or all of it.
 #[derive(Default)]
+#[expect(clippy::struct_excessive_bools, reason = "each is read from the query by itself")]
 struct ClauseGroup {
     /// Its words are values of a named field.
     is_of_field: bool,

@@ -6,8 +6,9 @@ use super::{ByteSource, FileUpload, Transport};
 use crate::desired::{DesiredHost, Instance, Software};
 use crate::host::{FailureKind, HostError};
 use crate::inventory::{OBSERVE_FUNCTIONS, below, folders, folders_of, is_debris, scheduler, temporary_names};
-use crate::model::sh_quote;
+use crate::model::{Digest, sh_quote};
 use std::collections::BTreeSet;
+use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,6 +21,19 @@ const ASSEMBLE_WITHIN: Duration = Duration::from_mins(30);
 const COLLECT_WITHIN: Duration = Duration::from_mins(10);
 /// Shell functions that find and remove unused files.
 const COLLECT: &str = include_str!("collect.sh");
+
+/// Ids of system users that distributions seldom take: they count up from 100, or down from 999.
+const SERVICE_UIDS: Range<u16> = 300..900;
+
+/// The id for a new user of `per-service`. Files in a shared folder need the same one on all hosts, whatever other users
+/// these have, so it follows from the name. Hosts keep it, so the formula must never change.
+fn preferred_uid(host: &DesiredHost, account: &str) -> Option<u16> {
+    let name = account.split(':').next()?;
+    let is_per_service = name.strip_prefix(host.user.as_deref()?)?.starts_with('-');
+    let [first, second, ..] = Digest::of(name.as_bytes()).bytes();
+    let offset = u16::from_be_bytes([first, second]) % (SERVICE_UIDS.end - SERVICE_UIDS.start);
+    is_per_service.then_some(SERVICE_UIDS.start + offset)
+}
 
 impl<T: Transport> RemoteHost<T> {
     /// Makes the prefix with its folders and the users, and protects the lock and the records; removes the leftovers in `debris`.
@@ -37,7 +51,8 @@ impl<T: Transport> RemoteHost<T> {
         let of_roles = instances.iter().filter_map(|instance| instance.run_as.as_ref()).map(ToString::to_string);
         let with_log_group = host.user.iter().zip(&host.log_group).map(|(user, group)| format!("{user}:{group}"));
         for account in host.user.iter().cloned().chain(with_log_group).chain(of_roles) {
-            calls.add("add_user", [account.as_str()]);
+            let uid = preferred_uid(host, &account).map(|uid| uid.to_string()).unwrap_or_default();
+            calls.add("add_user", [account.as_str(), uid.as_str()]);
         }
         for instance in instances {
             let Some(adopts) = &instance.adopts else { continue };

@@ -75,6 +75,11 @@ fn no_role_reads_the_private_files_of_another_and_the_logs_still_arrive() {
     let roles: Vec<&str> = roles.lines().collect();
     let users: BTreeSet<String> = roles.iter().map(|role| as_role(lab, role, "id -un")).collect();
     assert!(roles.len() >= 9 && users.len() == roles.len(), "{roles:?} {users:?}");
+    assert_eq!(
+        as_role(lab, "opensearch", "id -u").trim(),
+        "309",
+        "the id follows from the name, as on all other hosts"
+    );
     for role in &roles {
         assert_eq!(private_files_open_to(lab, role), "", "{role}");
         assert_eq!(generations_writable_by(lab, role), "", "{role}");

@@ -117,17 +117,17 @@ pub(super) fn missing(cluster: &Cluster, modules: &VersionModules, broken: &[Mod
             let diag = Diag::at(Code::Missing, role.module.span, format!("`{name}` has no version"));
             let help = match fitting(cluster, role, module, name, cx) {
                 Some(versions) => format!("add {versions} to the role: version {name}=\"…\""),
-                None => {
-                    // An external service needs the version that it runs.
-                    let is_external = cluster.external.iter().any(|external| external.id == role.id);
-                    let newest = used.release.tested.first().filter(|_| !is_external);
-                    let newest = newest.map_or("…", |version| version.as_str());
-                    format!("add a line to `versions`: {name} \"{newest}\"")
-                }
+                None => format!("add a line to `versions`: {name} \"{}\"", suggested_version(cluster, role, used)),
             };
             cx.report(diag.label(label).help(help));
         }
     }
+}
+
+/// The newest tested one. An external service needs the version that it runs, which only the operator knows.
+fn suggested_version<'a>(cluster: &Cluster, role: &Role, module: &'a Module) -> &'a str {
+    let is_external = cluster.external.iter().any(|external| external.id == role.id);
+    module.release.tested.first().filter(|_| !is_external).map_or("…", Version::as_str)
 }
 
 /// The versions of a required module that a role works with, in words.

@@ -20,8 +20,8 @@ MOUNT = "es_cluster-mount"
 # The generation of a repository that the service has disabled: RepositoryData.CORRUPTED_REPO_GEN.
 DISABLED = -3
 INCOMPLETE_ADVICE = (
-    "`esplan status` names the indices that lack shards; if the repository is full, make room or shorten `keep`. "
-    "Then run `esapply run backup`"
+    "if an index is red, `esplan status` names it; if the repository is full, make room; if access is denied, give the "
+    "user of the nodes the same id on all hosts (`esplan manual backup`). Then run `esapply run backup`"
 )
 
 

@@ -22,7 +22,7 @@ const COLLECT_WITHIN: Duration = Duration::from_mins(10);
 /// Shell functions that find and remove unused files.
 const COLLECT: &str = include_str!("collect.sh");
 
-/// Ids of system users that distributions seldom take: they count up from 100, or down from 999.
+/// Ids of system users that a new host seldom has: distributions begin at 100 or at 999.
 const SERVICE_UIDS: Range<u16> = 300..900;
 
 /// The id for a new user of `per-service`. Files in a shared folder need the same one on all hosts, whatever other users

@@ -96,10 +96,26 @@ fn the_waiver_for_brokers_that_reject_the_login_does_not_replace_the_outage() {
     assert_eq!(stops_all, 3);
 }
 
+fn forget_records(inventory: &mut Inventory, hosts: &[&str]) {
+    for name in hosts {
+        host(inventory, name).instances.get_mut("kafka").expect("a broker").about = None;
+    }
+}
+
+#[test]
+fn brokers_with_another_generation_and_no_record_do_not_count_as_changed() {
+    let (platform, mut running) = (secured(secret("broker", NEW)), converged(&secured(secret("broker", OLD))));
+    forget_records(&mut running, &["node1", "node2"]);
+    reject_login(&mut running, "node3");
+    assert!(asks_for_outage(&waiving(&platform, &running, &["unasked"])));
+}
+
 /// The plan with the waiver `unasked`, when these brokers have missed the new password and the others have it.
 fn plan_after_missed_password(late_hosts: &[&str]) -> Plan {
     let platform = secured(secret("broker", NEW));
     let (mut running, mut earlier) = (converged(&platform), converged(&secured(secret("broker", OLD))));
+    // Hosts send no record of a generation that is as declared.
+    forget_records(&mut running, &["node1", "node2", "node3"]);
     for name in late_hosts {
         let late = host(&mut earlier, name).instances["kafka"].clone();
         host(&mut running, name).instances.insert("kafka".to_owned(), late);

@@ -78,11 +78,16 @@ fn context_if_holding(rule: &OutageRule, facts: &Facts<'_>) -> Option<Result<Con
 fn is_left_behind(service: &Service<'_, '_>, rule: &OutageRule, facts: &Facts<'_>) -> bool {
     let runs_beside = |other: &&Facts<'_>| other.id() != facts.id() && other.running().is_some();
     let others: Vec<&Facts<'_>> = service.instances().filter(runs_beside).collect();
-    let has_change =
-        |other: &&Facts<'_>| other.observed.and_then(ran_with).is_some() && context_if_holding(rule, other).is_none();
     // A rule may never hold for other roles, so they don't show that the change has begun.
     let has_peer = others.iter().any(|other| other.id().role == facts.id().role);
-    service.is_doubtful(facts) && has_peer && others.iter().all(has_change)
+    service.is_doubtful(facts) && has_peer && others.iter().all(|other| has_change(rule, other))
+}
+
+/// Whether an instance is known not to need the outage. One with the declared generation comes without its record.
+fn has_change(rule: &OutageRule, facts: &Facts<'_>) -> bool {
+    let Some(observed) = facts.observed else { return false };
+    observed.current == Some(facts.after_all_phases.content_generation)
+        || ran_with(observed).is_some() && context_if_holding(rule, facts).is_none()
 }
 
 /// Refuses the outage while an instance would keep running as it is: it is held, not selected, or removed.

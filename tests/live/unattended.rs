@@ -154,7 +154,9 @@ impl Platform {
             .until_it_hears("the job backup of opensearch has not succeeded in time; esplan jobs opensearch/backup");
         assert!(self.lab.esplan(&["jobs", "opensearch/backup"]).text().contains("opensearch/backup"));
         self.lab.run("esapply", &["run", "backup", "--yes"]).expect(0);
-        self.until_it_ends("JobLate");
+        // If it was pending when Prometheus restarted, queries find that sample for five more minutes.
+        let firing = "ALERTS{alertname='JobLate',alertstate='firing'}";
+        until("the end of JobLate", PATIENCE, || self.samples(firing).is_empty());
     }
 
     /// All hosts are up.

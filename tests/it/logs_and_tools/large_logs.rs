@@ -16,10 +16,21 @@ const ENTRIES: u32 = 500_000;
 const BETWEEN_ENTRIES: Duration = Duration::from_micros(86_400);
 /// What SSH needs for a login, in bytes.
 const LOGIN: usize = 8 << 10;
+/// The most memory that a search may use for its data, in KiB.
+const MEMORY_LIMIT: usize = 64 << 10;
 
-/// Runs a command, and prints its peak memory in KiB as the last line of its standard error.
-const MEASURE: &str = "import resource, subprocess, sys; status = subprocess.call(sys.argv[1:]); \
-    print(resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss, file=sys.stderr); sys.exit(status)";
+/// Runs a command, and prints the peak of its anonymous memory in KiB as the last line of its standard error.
+/// The kernel's own peak would include the program's code, which is about 70 MiB in a debug build.
+const MEASURE: &str = r#"
+import pathlib, re, subprocess, sys, time
+child, samples = subprocess.Popen(sys.argv[1:]), []
+while child.poll() is None:
+    status = pathlib.Path(f"/proc/{child.pid}/status").read_text()
+    samples += map(int, re.findall(r"RssAnon:\s*(\d+)", status))
+    time.sleep(0.01)
+print(max(samples), file=sys.stderr)
+sys.exit(child.returncode)
+"#;
 
 /// A port that leads to another one, and counts the bytes that come from there.
 fn counting_port(to: u16, received: Arc<AtomicUsize>) -> u16 {
@@ -92,7 +103,9 @@ fn sixteen_hosts_with_a_gigabyte_each_send_only_what_is_printed() {
         let peak: usize = did.stderr.trim().parse().unwrap();
         let (sent, printed) = (received.swap(0, Ordering::Relaxed), did.stdout.len());
         println!("{filter:?}: {sent} bytes sent, {printed} printed, {peak} KiB of memory, {:.1?}", began.elapsed());
-        assert!(printed > least_printed && sent < printed + HOSTS * LOGIN && peak < 100 << 10);
+        assert!(printed > least_printed);
+        assert!(sent < printed + HOSTS * LOGIN);
+        assert!(peak < MEMORY_LIMIT);
         assert!(did.stdout.lines().map(|line| &line[..20]).is_sorted());
     }
 }

@@ -53,6 +53,8 @@ const MAY_CHANGE: &[&str] = &[
 const MAY_CHANGE_IN: &[(&str, &str)] = &[
     ("combined-no-folder", "log.dirs"),
     ("combined-one-folder", "min.insync.replicas"),
+    // From Kafka 4.0 on a controller gets the minimum of its brokers, and those of `broker-plain` have a lower one.
+    ("controller-tuned", "min.insync.replicas"),
     ("zookeeper-minimum-without-default", "min.insync.replicas"),
     ("zookeeper-manager", "node.id"),
     ("node-archive", "path.data"),

@@ -69,13 +69,30 @@ fn settings(lab: &Lab) -> serde_json::Value {
     look::json(&lab.address(1), 9200, "/_cluster/settings?flat_settings=true")
 }
 
+/// The watcher looks every 0.5 s, and counts an instance as down until its next look. ZooKeeper restarts so fast that the next
+/// server can stop before that look. Two instances that are down at the same look overlap for longer than this, in seconds.
+const APPARENT_OVERLAP: f64 = 0.4;
+
+/// The longest time for which two instances of a service counted as down together, in seconds.
+fn longest_overlap(service: &serde_json::Value) -> f64 {
+    let time = |value: &serde_json::Value| value.as_f64().expect("a time");
+    let outages: Vec<_> = (service["by_instance"].as_object().expect("instances").values())
+        .flat_map(|instance| instance["periods"].as_array().expect("periods"))
+        .filter(|period| period["state"] == "down")
+        .map(|period| time(&period["from"])..time(&period["to"]))
+        .collect();
+    assert!(!outages.is_empty(), "the watcher saw no restart: {service}");
+    let pairs = outages.iter().enumerate().flat_map(|(n, one)| outages[..n].iter().map(move |other| (one, other)));
+    pairs.map(|(one, other)| one.end.min(other.end) - one.start.max(other.start)).fold(0.0, f64::max)
+}
+
 /// Ends the load, and checks what its watcher saw. Brokers have two phases, and one that a lost run has stopped first
 /// starts at its earlier phase.
 fn each_restarted_alone(load: Load) {
     let (watched, _) = load.finish();
     for (service, restarts) in [("elasticsearch", 1..=1), ("kafka", 2..=4), ("zookeeper", 1..=1)] {
         let watched = &watched["services"][service];
-        assert_eq!(watched["most_down_at_once"], 1, "{service}: {watched}");
+        assert!(longest_overlap(watched) < APPARENT_OVERLAP, "two of {service} were down at once: {watched}");
         for (name, instance) in watched["by_instance"].as_object().expect("instances") {
             assert!(restarts.contains(&instance["restarts"].as_u64().expect("a number")), "{name}: {instance}");
         }

@@ -69,9 +69,9 @@ fn settings(lab: &Lab) -> serde_json::Value {
     look::json(&lab.address(1), 9200, "/_cluster/settings?flat_settings=true")
 }
 
-/// The watcher looks every 0.5 s, and counts an instance as down until its next look. ZooKeeper restarts so fast that the next
-/// server can stop before that look. Two instances that are down at the same look overlap for longer than this, in seconds.
-const APPARENT_OVERLAP: f64 = 0.4;
+/// The watcher of `Load::light` looks every 0.5 s, so an outage can seem to last until the next one has begun.
+/// ZooKeeper restarts fast enough for that. A real overlap of 0.9 s or more always exceeds this tolerance.
+const TOLERATED_OVERLAP_SECONDS: f64 = 0.4;
 
 /// The longest time for which two instances of a service counted as down together, in seconds.
 fn longest_overlap(service: &serde_json::Value) -> f64 {
@@ -92,7 +92,8 @@ fn each_restarted_alone(load: Load) {
     let (watched, _) = load.finish();
     for (service, restarts) in [("elasticsearch", 1..=1), ("kafka", 2..=4), ("zookeeper", 1..=1)] {
         let watched = &watched["services"][service];
-        assert!(longest_overlap(watched) < APPARENT_OVERLAP, "two of {service} were down at once: {watched}");
+        let overlap = longest_overlap(watched);
+        assert!(overlap < TOLERATED_OVERLAP_SECONDS, "two of {service} were down for {overlap:.1} s: {watched}");
         for (name, instance) in watched["by_instance"].as_object().expect("instances") {
             assert!(restarts.contains(&instance["restarts"].as_u64().expect("a number")), "{name}: {instance}");
         }

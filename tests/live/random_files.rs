@@ -8,6 +8,7 @@ use crate::lab::{signal, until};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::os::unix::fs::symlink;
+use std::path::Path;
 
 const LOGS: usize = 40;
 const ROUNDS: usize = 9;
@@ -86,6 +87,15 @@ impl RandomLogs<'_> {
     }
 }
 
+/// Whether some process holds a file that was deleted from this folder or below it.
+fn has_deleted_open_file(folder: &Path) -> bool {
+    let entries = |path: &Path| fs::read_dir(path).into_iter().flatten().flatten();
+    entries(Path::new("/proc"))
+        .flat_map(|process| entries(&process.path().join("fd")))
+        .filter_map(|descriptor| fs::read_link(descriptor.path()).ok())
+        .any(|file| file.starts_with(folder) && file.to_string_lossy().ends_with(" (deleted)"))
+}
+
 #[test]
 #[ignore = "Kafka and OpenSearch; 4 minutes"]
 fn each_file_is_whole_in_the_index_or_is_named() {
@@ -101,6 +111,8 @@ fn each_file_is_whole_in_the_index_or_is_named() {
         if hangs {
             signal(collector, "STOP");
         } else if is_stopped {
+            // A deleted file that is still open may get further lines, so a stop would rightly put it in doubt.
+            until("the shipper closes deleted files", PATIENCE, || !has_deleted_open_file(&platform.folder));
             platform.stop("shipper");
         }
         (0..LOGS).for_each(|log| logs.disturb(log, !is_stopped));

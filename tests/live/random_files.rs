@@ -7,7 +7,7 @@ use crate::flow_support::collector_pid;
 use crate::lab::{signal, until};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
-use std::os::unix::fs::symlink;
+use std::os::unix::fs::{MetadataExt, symlink};
 use std::path::Path;
 
 const LOGS: usize = 40;
@@ -87,13 +87,14 @@ impl RandomLogs<'_> {
     }
 }
 
-/// Whether some process holds a file that was deleted from this folder or below it.
+/// Whether some process holds a file from below this folder that has lost its last name.
 fn has_deleted_open_file(folder: &Path) -> bool {
     let entries = |path: &Path| fs::read_dir(path).into_iter().flatten().flatten();
     entries(Path::new("/proc"))
         .flat_map(|process| entries(&process.path().join("fd")))
-        .filter_map(|descriptor| fs::read_link(descriptor.path()).ok())
-        .any(|file| file.starts_with(folder) && file.to_string_lossy().ends_with(" (deleted)"))
+        .map(|descriptor| descriptor.path())
+        .filter(|descriptor| fs::read_link(descriptor).is_ok_and(|file| file.starts_with(folder)))
+        .any(|descriptor| fs::metadata(descriptor).is_ok_and(|file| file.nlink() == 0))
 }
 
 #[test]

@@ -7,7 +7,8 @@ use std::io::{BufRead as _, BufReader};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
-const ADDRESS: &str = "127.0.144.1";
+/// Outside the networks of the live tests, which run at the same time and begin at 127.0.100.
+const ADDRESS: &str = "127.0.44.1";
 
 /// A process that ends with the test.
 struct StandIn(Child);

@@ -45,6 +45,16 @@ impl Watch<'_> {
         self.recreated && !matches!(one.module.strategy, Strategy::Rolling)
     }
 
+    /// Whether all instances of its service stop together. Some modules ask for that only when their version changes.
+    fn is_replaced(&self, one: &Instance, applied: &Applied) -> bool {
+        let is_upgrade = |change: &Change| match change {
+            Change::Software { module, .. } => module.as_str() == one.module.name.as_str(),
+            _ => false,
+        };
+        let needs_upgrade = matches!(one.module.strategy, Strategy::Recreate { on_version_only: true });
+        self.exempt(one) && (!needs_upgrade || applied.plan.changes.iter().any(is_upgrade))
+    }
+
     /// Stops of instances that served, with the instances that existed then.
     fn stops(applied: &Applied) -> Vec<(&Traced, InstanceId, bool, BTreeSet<InstanceId>)> {
         let mut existing = applied.existed.clone();
@@ -137,7 +147,7 @@ impl Watch<'_> {
         for traced in &applied.trace {
             match &traced.effect {
                 Effect::Stop { instance, .. } if traced.ready.contains(instance) => {
-                    let Some(_) = self.one(instance).filter(|one| !self.exempt(one)) else { continue };
+                    let Some(_) = self.one(instance).filter(|one| !self.is_replaced(one, applied)) else { continue };
                     let room = canaries.len() < usize::try_from(self.platform.rollout.canary).expect("small");
                     if room {
                         canaries.insert(&instance.host);

@@ -7,7 +7,7 @@ use std::io::{BufRead as _, BufReader};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
-/// Outside the networks of the live tests, which run at the same time and begin at 127.0.100.
+/// Outside the networks that the labs of live tests claim: 127.0.100 to 127.0.249.
 const ADDRESS: &str = "127.0.44.1";
 
 /// A process that ends with the test.

@@ -150,3 +150,29 @@ fn an_instance_that_serves_again_is_checked_before_its_stop() {
         assert_eq!(watch.violations(&applied), [""; 0], "{}", applied.report());
     });
 }
+
+/// A reload makes its host a canary, like a restart. The observer counted only the first such host, so it took a later
+/// host for the second canary and asked for its soak.
+#[test]
+fn a_host_with_only_a_reload_is_one_of_the_canary_hosts() {
+    paused(async {
+        let service = |hosts: &[u8]| {
+            let mut service = example().services.remove(0);
+            (service.voters, service.leader, service.uses_runtime) = (false, false, false);
+            service.roles[0].hosts = hosts.iter().copied().collect();
+            service
+        };
+        let services = vec![service(&[1, 3, 4]), service(&[1]), service(&[2])];
+        let spec = Spec { canary: 2, soak: 1, scope_host: true, services, ..example() };
+        let behaviour = Behaviour::default();
+        let (cluster, _) = converged(&spec, behaviour.clone(), 1).await;
+        drive::settle(&cluster).await;
+        let platform = declare(&spec.changed(Change::Disk(0, 0)).changed(Change::Live(2, 0)));
+        cluster.declare(&platform);
+        with_faults(&cluster, Faults::default());
+        let applied = converge(&cluster, &platform, &How::default()).await;
+        applied.assert_done();
+        let watch = Watch { platform: &platform, behaviour: &behaviour, recreated: false, drifted: false };
+        assert_eq!(watch.violations(&applied), [""; 0], "{}", applied.report());
+    });
+}

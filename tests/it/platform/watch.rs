@@ -15,7 +15,7 @@ use std::time::Duration;
 pub(crate) struct Watch<'a> {
     pub(crate) platform: &'a Platform,
     pub(crate) behaviour: &'a Behaviour,
-    /// Services whose version changes, so that a `recreate` may stop all of them.
+    /// A service with `strategy "recreate"` may stop all its instances together.
     pub(crate) recreated: bool,
     /// Something was broken before the run: a repair is not a rollout.
     pub(crate) drifted: bool,
@@ -41,18 +41,22 @@ impl Watch<'_> {
         self.platform.declared.get(id)
     }
 
-    fn exempt(&self, one: &Instance) -> bool {
-        self.recreated && !matches!(one.module.strategy, Strategy::Rolling)
-    }
-
-    /// Whether all instances of its service stop together. Some modules ask for that only when their version changes.
+    /// Whether all instances of its service may stop together. Some modules ask for that only when their version changes.
     fn is_replaced(&self, one: &Instance, applied: &Applied) -> bool {
         let is_upgrade = |change: &Change| match change {
-            Change::Software { module, .. } => module.as_str() == one.module.name.as_str(),
+            Change::Software { instance, module, from: Some(from), to } => {
+                let is_mate = self.one(instance).is_some_and(|other| other.service == one.service);
+                is_mate && module.as_str() == one.module.name.as_str() && from != to
+            }
             _ => false,
         };
-        let needs_upgrade = matches!(one.module.strategy, Strategy::Recreate { on_version_only: true });
-        self.exempt(one) && (!needs_upgrade || applied.plan.changes.iter().any(is_upgrade))
+        self.recreated
+            && match one.module.strategy {
+                Strategy::Rolling => false,
+                Strategy::Recreate { on_version_only } => {
+                    !on_version_only || applied.plan.changes.iter().any(is_upgrade)
+                }
+            }
     }
 
     /// Stops of instances that served, with the instances that existed then.
@@ -73,7 +77,7 @@ impl Watch<'_> {
 
     fn budget_and_quorum(&self, applied: &Applied, found: &mut Vec<String>) {
         for (traced, id, safe, existing) in Self::stops(applied) {
-            let Some(one) = self.one(&id).filter(|one| !self.exempt(one)) else { continue };
+            let Some(one) = self.one(&id).filter(|one| !self.is_replaced(one, applied)) else { continue };
             let mates: Vec<&InstanceId> =
                 existing.iter().filter(|mate| self.one(mate).is_some_and(|mate| mate.service == one.service)).collect();
             let down: BTreeSet<&InstanceId> =
@@ -114,7 +118,7 @@ impl Watch<'_> {
         for traced in &applied.trace {
             match &traced.effect {
                 Effect::Stop { instance, .. } if traced.ready.contains(instance) => {
-                    let Some(one) = self.one(instance).filter(|one| !self.exempt(one)) else { continue };
+                    let Some(one) = self.one(instance).filter(|one| !self.is_replaced(one, applied)) else { continue };
                     let Some((canary, started)) = first.get(&one.id.role) else {
                         first.insert(one.id.role.clone(), (instance.clone(), None));
                         continue;
@@ -140,6 +144,7 @@ impl Watch<'_> {
     /// With canaries by host: the other hosts are only touched when the first ones have been healthy for the soak time.
     fn canary_hosts_first(&self, applied: &Applied, found: &mut Vec<String>) {
         let watched = self.behaviour.start + self.behaviour.heal + self.platform.rollout.soak;
+        let most = usize::try_from(self.platform.rollout.canary).expect("small");
         let mut canaries: BTreeSet<&HostName> = BTreeSet::new();
         // A new instance has no soak, and a service that is replaced as a whole has its own canary.
         let mut restarted: BTreeSet<&InstanceId> = BTreeSet::new();
@@ -148,8 +153,7 @@ impl Watch<'_> {
             match &traced.effect {
                 Effect::Stop { instance, .. } if traced.ready.contains(instance) => {
                     let Some(_) = self.one(instance).filter(|one| !self.is_replaced(one, applied)) else { continue };
-                    let room = canaries.len() < usize::try_from(self.platform.rollout.canary).expect("small");
-                    if room {
+                    if canaries.len() < most {
                         canaries.insert(&instance.host);
                     }
                     restarted.extend(canaries.contains(&instance.host).then_some(instance));
@@ -160,7 +164,7 @@ impl Watch<'_> {
                     }
                 }
                 Effect::Start { instance, .. } if restarted.contains(instance) => started = Some(traced.at),
-                Effect::Switch { instance, .. } if canaries.is_empty() && traced.ready.contains(instance) => {
+                Effect::Switch { instance, .. } if canaries.len() < most && traced.ready.contains(instance) => {
                     canaries.insert(&instance.host);
                 }
                 _ => {}
@@ -238,7 +242,7 @@ impl Watch<'_> {
         let stops = Self::stops(applied);
         for (index, (traced, id, ..)) in stops.iter().enumerate() {
             let Some(one) = self.one(id) else { continue };
-            if one.module.rolling.last.is_empty() || self.exempt(one) || !traced.leaders.contains(id) {
+            if one.module.rolling.last.is_empty() || self.is_replaced(one, applied) || !traced.leaders.contains(id) {
                 continue;
             }
             let mut later = stops.iter().skip(index + 1).filter(|(_, other, ..)| other.role == id.role && other != id);

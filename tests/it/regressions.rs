@@ -151,8 +151,7 @@ fn an_instance_that_serves_again_is_checked_before_its_stop() {
     });
 }
 
-/// A reload makes its host a canary, like a restart. The observer counted only the first such host, so it took a later
-/// host for the second canary and asked for its soak.
+/// A reload makes its host a canary, like a restart. So a host that follows two of them is no canary, and needs no soak.
 #[test]
 fn a_host_with_only_a_reload_is_one_of_the_canary_hosts() {
     paused(async {

@@ -144,7 +144,7 @@ impl Watch<'_> {
     /// With canaries by host: the other hosts are only touched when the first ones have been healthy for the soak time.
     fn canary_hosts_first(&self, applied: &Applied, found: &mut Vec<String>) {
         let watched = self.behaviour.start + self.behaviour.heal + self.platform.rollout.soak;
-        let most = usize::try_from(self.platform.rollout.canary).expect("small");
+        let most_canaries = usize::try_from(self.platform.rollout.canary).expect("small");
         let mut canaries: BTreeSet<&HostName> = BTreeSet::new();
         // A new instance has no soak, and a service that is replaced as a whole has its own canary.
         let mut restarted: BTreeSet<&InstanceId> = BTreeSet::new();
@@ -153,7 +153,7 @@ impl Watch<'_> {
             match &traced.effect {
                 Effect::Stop { instance, .. } if traced.ready.contains(instance) => {
                     let Some(_) = self.one(instance).filter(|one| !self.is_replaced(one, applied)) else { continue };
-                    if canaries.len() < most {
+                    if canaries.len() < most_canaries {
                         canaries.insert(&instance.host);
                     }
                     restarted.extend(canaries.contains(&instance.host).then_some(instance));
@@ -164,7 +164,9 @@ impl Watch<'_> {
                     }
                 }
                 Effect::Start { instance, .. } if restarted.contains(instance) => started = Some(traced.at),
-                Effect::Switch { instance, .. } if canaries.len() < most && traced.ready.contains(instance) => {
+                Effect::Switch { instance, .. }
+                    if canaries.len() < most_canaries && traced.ready.contains(instance) =>
+                {
                     canaries.insert(&instance.host);
                 }
                 _ => {}

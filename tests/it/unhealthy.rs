@@ -12,13 +12,18 @@ use es_cluster::inventory::Inventory;
 use es_cluster::model::{Digest, Name};
 use es_cluster::plan::{PlanInput, PlanOptions, health_waiver, plan};
 use es_cluster::probe::{check_stop_rules, running_with_stop_rules};
-use es_cluster::sim::{Behaviour, Faults, GenerationFault, SimCluster};
+use es_cluster::sim::{Behaviour, Effect, Faults, GenerationFault, SimCluster, Traced};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 /// Changes a setting of several instances. `ailing` chooses which generations ail, from those before and after the change.
 async fn changed_while(ailing: impl Fn(&[Digest], &[Digest]) -> Vec<Digest>) -> (Applied, usize) {
-    let (cluster, before) = converged(&example(), Behaviour::default(), 7).await;
+    changed_with_seed(7, ailing).await
+}
+
+/// The seed chooses the leader.
+async fn changed_with_seed(seed: u64, ailing: impl Fn(&[Digest], &[Digest]) -> Vec<Digest>) -> (Applied, usize) {
+    let (cluster, before) = converged(&example(), Behaviour::default(), seed).await;
     drive::settle(&cluster).await;
     let platform = declare(&example().changed(Change::Conf(0, 0)));
     let was = |one: &Instance| before.declared.get(&one.id).map(|earlier| earlier.content_generation);
@@ -36,6 +41,25 @@ fn a_change_mends_instances_that_all_fail() {
     paused(async {
         let (applied, changed) = changed_while(|old, _| old.to_vec()).await;
         assert_eq!((applied.exit_code(), applied.disturbed().len()), (0, changed), "{}", applied.report());
+    });
+}
+
+/// All members of a service may count as unhealthy, as after the loss of a host.
+#[test]
+fn of_instances_that_all_fail_the_leader_goes_last() {
+    paused(async {
+        let mut leaders = BTreeSet::new();
+        for seed in 0..8 {
+            let (applied, changed) = changed_with_seed(seed, |old, _| old.to_vec()).await;
+            let stop = |traced: &Traced| match &traced.effect {
+                Effect::Stop { instance, .. } => Some((instance.clone(), traced.leaders.contains(instance))),
+                _ => None,
+            };
+            let stops: Vec<_> = applied.trace.iter().filter_map(stop).collect();
+            assert_eq!(stops.iter().position(|(_, leads)| *leads), Some(changed - 1), "{}", applied.report());
+            leaders.extend(stops.last().cloned());
+        }
+        assert!(leaders.len() > 1, "with only {leaders:?} as the leader, an order by name could pass");
     });
 }
 

@@ -95,9 +95,9 @@ impl Executor<'_> {
         Ok(())
     }
 
-    /// Unhealthy candidates come first. Of the healthy ones, leaders are taken only when no other candidate is left, and
-    /// never together with others. Only a leader without a vote goes with the last wave: the voters, which appoint the next
-    /// one, all stay up.
+    /// Unhealthy candidates come before healthy ones. Among either, leaders are taken only when no other candidate is left,
+    /// and never together with others. Only a healthy leader without a vote goes with the last wave: the voters, which
+    /// appoint the next one, all stay up.
     fn first_to_go<'r>(
         &self,
         pick: &PickStep<'_>,
@@ -105,14 +105,14 @@ impl Executor<'_> {
         unhealthy: &BTreeSet<InstanceId>,
         leaders: &BTreeSet<InstanceId>,
     ) -> NextCandidates<'r> {
-        let (first, healthy): (Vec<_>, Vec<_>) = left.iter().partition(|roll| unhealthy.contains(&roll.instance));
-        if !first.is_empty() {
-            return NextCandidates {
-                rolls: pick.of_next_zone(first, leaders),
-                why: "it is unhealthy, so it goes first",
-            };
+        let (failing, healthy): (Vec<_>, Vec<_>) = left.iter().partition(|roll| unhealthy.contains(&roll.instance));
+        let is_leader = |roll: &&Roll| leaders.contains(&roll.instance);
+        if !failing.is_empty() {
+            let (last, others): (Vec<_>, Vec<_>) = failing.into_iter().partition(is_leader);
+            let rolls = pick.of_next_zone(if others.is_empty() { last } else { others }, leaders);
+            return NextCandidates { rolls, why: "it is unhealthy, so it goes first" };
         }
-        let (last, others): (Vec<_>, Vec<_>) = healthy.into_iter().partition(|roll| leaders.contains(&roll.instance));
+        let (last, others): (Vec<_>, Vec<_>) = healthy.into_iter().partition(is_leader);
         if others.is_empty() {
             return NextCandidates { rolls: pick.of_next_zone(last, leaders), why: "it leads, so it goes last" };
         }

@@ -214,6 +214,10 @@ fn a_platform_that_can_not_be_secured_leaves_no_file() {
     let place = Workplace::new();
     let init = |services| ["init", "--secure", "--sandbox", "--with", services];
     place.refuses(&init("kafka,memcached"), &["memcached can't be secured: its module has no TLS"]);
+    // Each help names the same services, and none that the next try would refuse.
+    for refused in ["prometheus", "alertmanager", "kafak"] {
+        place.refuses(&init(refused), &["init --secure can use indexer, kafka, opensearch, redis, shipper, logs"]);
+    }
     place.download("opensearch-min-3.6.0-linux-x64.tar.gz", "opensearch-3.6.0");
     place.refuses(&init("opensearch"), &["opensearch-security", "nothing was written"]);
 

@@ -56,7 +56,7 @@ pub(crate) async fn init(common: &CommonFlags, flags: &InitFlags, terminal: &Ter
     let modules = modules::all(common)?;
     let mut first = FirstPlatform {
         cluster: cluster_name(&common.file),
-        services: services(&modules, &flags.with)?.into_iter().map(FirstService::new).collect(),
+        services: services(&modules, &flags.with, flags.secure)?.into_iter().map(FirstService::new).collect(),
         hosts: if flags.sandbox { None } else { Some(hosts::named(&flags.hosts)?) },
         is_secured: flags.secure,
         sealed_for: None,
@@ -88,7 +88,7 @@ pub(crate) async fn init(common: &CommonFlags, flags: &InitFlags, terminal: &Ter
 }
 
 /// The modules of the services, each after those that it can't do without.
-fn services(modules: &[Arc<Module>], wanted: &[String]) -> Result<Vec<Arc<Module>>, CliError> {
+fn services(modules: &[Arc<Module>], wanted: &[String], is_secured: bool) -> Result<Vec<Arc<Module>>, CliError> {
     let usual = |module: &&Arc<Module>| module.release.starter.as_ref().is_some_and(|starter| starter.usual);
     let mut names: Vec<String> = wanted.iter().map(|name| name.trim().to_owned()).collect();
     if names.is_empty() {
@@ -96,35 +96,51 @@ fn services(modules: &[Arc<Module>], wanted: &[String]) -> Result<Vec<Arc<Module
     }
     let mut services = Vec::new();
     for name in &names {
-        add_service(name, modules, &mut services)?;
+        add_service(name, modules, is_secured, &mut services)?;
     }
     Ok(services)
 }
 
-fn add_service(name: &str, modules: &[Arc<Module>], services: &mut Vec<Arc<Module>>) -> Result<(), CliError> {
-    let can_start = |module: &&Arc<Module>| module.release.starter.is_some();
-    let mut known: Vec<&str> = modules.iter().filter(can_start).map(|module| module.name.as_str()).collect();
-    known.extend(modules.iter().filter_map(|module| alias(module)));
+fn add_service(
+    name: &str,
+    modules: &[Arc<Module>],
+    is_secured: bool,
+    services: &mut Vec<Arc<Module>>,
+) -> Result<(), CliError> {
     let by_alias = || modules.iter().find(|module| alias(module) == Some(name));
     let Some(module) = modules.iter().find(|module| module.name.as_str() == name).or_else(by_alias) else {
-        let near = nearest(name, known.iter().copied()).map(|near| format!("did you mean `{near}`? "));
-        let help = format!("{}init can use {}", near.unwrap_or_default(), known.join(", "));
+        let near = nearest(name, usable_names(modules, is_secured)).map(|near| format!("did you mean `{near}`? "));
+        let help = format!("{}{}", near.unwrap_or_default(), offer(modules, is_secured));
         return Err(CliError::with_help(format!("there is no module `{name}`"), help));
     };
     let Some(starter) = &module.release.starter else {
         return Err(CliError::with_help(
             format!("{name} needs parameters or downloads that init can't choose; nothing was written"),
-            format!("init can use {}; then add {name} to the file: `esplan explain {name}`", known.join(", ")),
+            format!("{}; then add {name} to the file: `esplan explain {name}`", offer(modules, is_secured)),
         ));
     };
     if services.iter().any(|service| service.name.value == module.name.value) {
         return Ok(());
     }
     for needed in &starter.with {
-        add_service(needed.as_str(), modules, services)?;
+        add_service(needed.as_str(), modules, is_secured, services)?;
     }
     services.push(Arc::clone(module));
     Ok(())
+}
+
+/// The names that `--with` takes.
+fn usable_names(modules: &[Arc<Module>], is_secured: bool) -> Vec<&str> {
+    let is_usable =
+        |module: &&Module| module.release.starter.is_some() && (!is_secured || secure::obstacle(module).is_none());
+    let usable = modules.iter().map(Arc::as_ref).filter(is_usable);
+    usable.clone().map(|module| module.name.as_str()).chain(usable.filter_map(alias)).collect()
+}
+
+/// Lists those names, for the help of an error.
+fn offer(modules: &[Arc<Module>], is_secured: bool) -> String {
+    let command = if is_secured { "init --secure" } else { "init" };
+    format!("{command} can use {}", usable_names(modules, is_secured).join(", "))
 }
 
 fn alias(module: &Module) -> Option<&str> {

@@ -74,7 +74,7 @@ pub(super) async fn init(common: &CommonFlags, mut first: FirstPlatform, termina
 }
 
 /// Why `init` can't secure the service of a module; `None` if it can.
-fn obstacle(module: &Module) -> Option<&str> {
+pub(super) fn obstacle(module: &Module) -> Option<&str> {
     match &module.release.secure_starter {
         Some(starter) => starter.refuse.as_deref(),
         None if module.tls.is_none() => Some("its module has no TLS"),
@@ -89,14 +89,9 @@ fn refuse_open_services(first: &FirstPlatform, modules: &[Arc<Module>]) -> Resul
     if refusals.is_empty() {
         return Ok(());
     }
-    let securable = modules.iter().filter(|module| module.release.starter.is_some() && obstacle(module).is_none());
-    let securable: Vec<&str> = securable.map(|module| module.name.as_str()).collect();
     Err(CliError::with_help(
         format!("{}; nothing was written", refusals.join("; ")),
-        format!(
-            "init --secure can use {}; a role that you add later is listed by each plan as open",
-            securable.join(", ")
-        ),
+        format!("{}; a role that you add later is listed by each plan as open", super::offer(modules, true)),
     ))
 }
 

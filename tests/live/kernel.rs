@@ -39,6 +39,7 @@ fn an_allowed_kernel_setting_is_set_kept_and_taken_away() {
     // The kernel settings of such a host can't be written yet.
     let failed = lab.esapply(&[]).expect(4).text();
     assert!(failed.contains("can't be set to 5000; help: in a container, set it on the machine itself"), "{failed}");
+    assert!(failed.contains("or take it out of `allow`"), "{failed}");
     for host in ["node1", "node2"] {
         machines.inside(host, "mount -o remount,bind,rw /proc/sys");
     }

@@ -18,7 +18,7 @@ pub(super) fn headline(plan: &Plan) -> String {
     }
     let nothing_to_do = changes == 0 && plan.steps.is_empty();
     let failed = plan.failed_changes();
-    // `unobserved` does not count the hosts of `--without`.
+    // Unlike `unobserved`, this counts the hosts that `--without` leaves out.
     let left_out = plan.changes.iter().filter(|change| matches!(change, Change::Unobserved { .. })).count();
     if nothing_to_do && failed > 0 {
         _ = write!(line, "not as declared, {} held", count(failed, "failed change"));

@@ -21,7 +21,7 @@ const PAUSE: Duration = Duration::from_secs(1);
 const MOST_REMEMBERED: usize = 1_000_000;
 /// Of the lines that wait in memory for their order.
 const MOST_BYTES: usize = 256 << 20;
-/// After a search without a match, each of them costs a request.
+/// How many terms are searched alone, to explain a search without a match. Each costs a request.
 const MOST_TERMS_ASKED: usize = 4;
 
 pub(super) struct LineSearch<'a> {

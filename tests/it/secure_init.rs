@@ -210,6 +210,12 @@ fn software_that_contains_the_plugin_keeps_its_newest_version() {
 }
 
 #[test]
+fn a_range_of_addresses_is_refused_before_a_file_is_written() {
+    let init = ["init", "--hosts", "192.0.2.[1-3]", "--with", "kafka"];
+    Workplace::new().refuses(&init, &["`192.0.2.[1-3]` is a range", "name each host once"]);
+}
+
+#[test]
 fn a_platform_that_can_not_be_secured_leaves_no_file() {
     let place = Workplace::new();
     let init = |services| ["init", "--secure", "--sandbox", "--with", services];

@@ -27,7 +27,9 @@ pub(super) fn named(given: &[String]) -> Result<SshHostList, CliError> {
         let is_address = address.parse::<IpAddr>().is_ok();
         let short = address.split('.').next().unwrap_or(address).to_ascii_lowercase();
         let name = if is_address { format!("node{}", index + 1) } else { short };
-        let why = if HostName::new(&name).is_err() {
+        let why = if address.contains('[') {
+            "is a range, which --hosts does not take"
+        } else if HostName::new(&name).is_err() {
             "is not the name or address of a host"
         } else if hosts.iter().any(|host| host.name == name || host.destination == address) {
             "is the name of two hosts"

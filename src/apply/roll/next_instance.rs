@@ -110,7 +110,7 @@ impl Executor<'_> {
         if !failing.is_empty() {
             let (last, others): (Vec<_>, Vec<_>) = failing.into_iter().partition(is_leader);
             let rolls = pick.of_next_zone(if others.is_empty() { last } else { others }, leaders);
-            return NextCandidates { rolls, why: "it is unhealthy, so it goes first" };
+            return NextCandidates { rolls, why: "it was unhealthy before the run" };
         }
         let (last, others): (Vec<_>, Vec<_>) = healthy.into_iter().partition(is_leader);
         if others.is_empty() {

@@ -150,7 +150,7 @@ pub(super) async fn exchange(
     if change {
         let cancelled: Vec<_> = survey.doomed().map(|id| (id, None)).collect();
         admin::reassign(stream, &cancelled).await?;
-        let round = MoveRound { peers, cluster: &cluster, running: &running, rate: declared.rate };
+        let round = MoveRound { peers, cluster: &cluster, running: &running, survey: &survey, rate: declared.rate };
         let started = round.start(stream, plan.batch(&survey.partitions)).await?;
         // Before 4.0 nothing names a lost broker after its last move, so it can't be unregistered later.
         if newest_version(apis, UNREGISTER_BROKER).is_some() {
@@ -166,6 +166,7 @@ struct MoveRound<'a> {
     peers: &'a BrokerPeers<'a>,
     cluster: &'a ClusterMetadata,
     running: &'a Reassignments,
+    survey: &'a MoveSurvey,
     rate: u64,
 }
 
@@ -187,7 +188,8 @@ impl MoveRound<'_> {
             return Ok(batch);
         }
         // The broker shows the new throttles, so it also knows all that the controller did before.
-        if is_outdated(stream, &batch).await? {
+        let basis = PlanBasis::new(self.survey, &batch);
+        if basis.differs_from(&ClusterMetadata::fetch_partitions(stream, &basis.topics()).await?) {
             return Ok(Vec::new());
         }
         let targets: Vec<_> = batch.iter().map(|one| (&one.partition.id, Some(&one.to[..]))).collect();
@@ -211,19 +213,35 @@ impl MoveRound<'_> {
     }
 }
 
-/// Whether a batch was planned from replicas that have changed. A broker that has not heard of the end of a move lists the
-/// old and the new replicas, and a plan from those would add a copy.
-async fn is_outdated(stream: &mut dyn Stream, batch: &[&PartitionMove<'_>]) -> Result<bool, ProbeError> {
-    let before: BTreeMap<_, _> = batch.iter().map(|one| (&one.partition.id, &one.partition.replicas)).collect();
-    let mut topics: Vec<&str> = before.keys().map(|id| id.topic.as_str()).collect();
-    topics.dedup();
-    let now = ClusterMetadata::fetch_partitions(stream, &topics).await?;
-    Ok(now.iter().any(|row| before.get(&row.id).is_some_and(|replicas| **replicas != row.replicas)))
+/// The replicas that a batch was planned from, as a broker listed them. One that has not heard of the end of a move lists
+/// the old and the new replicas. A plan from those would add a copy, or relieve a broker that is not too full.
+struct PlanBasis<'a>(BTreeMap<&'a PartitionId, &'a [BrokerId]>);
+
+impl<'a> PlanBasis<'a> {
+    /// Balancing counts the copies of all partitions. Those that are moving count with the target that the controller gave.
+    fn new(survey: &'a MoveSurvey, batch: &[&PartitionMove<'a>]) -> Self {
+        let listed = |one: &'a PlacedPartition| (&one.id, &one.replicas[..]);
+        if survey.goal.balance {
+            Self(survey.partitions.iter().filter(|one| one.arriving.is_none()).map(listed).collect())
+        } else {
+            Self(batch.iter().map(|one| listed(one.partition)).collect())
+        }
+    }
+
+    fn topics(&self) -> Vec<&str> {
+        let mut topics: Vec<&str> = self.0.keys().map(|id| id.topic.as_str()).collect();
+        topics.dedup();
+        topics
+    }
+
+    fn differs_from(&self, rows: &[PartitionRow]) -> bool {
+        rows.iter().any(|row| self.0.get(&row.id).is_some_and(|replicas| *replicas != row.replicas))
+    }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{MoveGoal, MoveSurvey};
+    use super::{MoveGoal, MoveSurvey, PlanBasis};
     use crate::probe::kafka::admin::{Reassignment, Reassignments};
     use crate::probe::kafka::metadata::{ClusterMetadata, LiveBroker, PartitionRow};
     use crate::probe::kafka::placement::PartitionId;
@@ -234,16 +252,44 @@ mod tests {
     }
 
     /// The brokers 1 to 3 are live, and 4 is down. The first replica of a partition leads it.
-    fn survey(replicas: &[&[i32]], running: &Reassignments) -> MoveSurvey {
+    fn cluster(replicas: &[&[i32]]) -> ClusterMetadata {
         let row = |(number, replicas): (i32, &&[i32])| {
             let leader = if replicas[0] == 4 { -1 } else { replicas[0] };
             PartitionRow { id: id(number), leader, replicas: replicas.to_vec(), in_sync: Vec::new(), error: 0 }
         };
         let brokers = (1..=3).map(|id| LiveBroker { id, ..LiveBroker::default() }).collect();
-        let cluster = ClusterMetadata { brokers, controller: 1, partitions: (0..).zip(replicas).map(row).collect() };
+        ClusterMetadata { brokers, controller: 1, partitions: (0..).zip(replicas).map(row).collect() }
+    }
+
+    fn survey(replicas: &[&[i32]], running: &Reassignments) -> MoveSurvey {
         let goal: MoveGoal =
             serde_json::from_value(json!({"brokers": [1, 2, 3, 4], "rate": 1, "vacate": "down"})).unwrap();
-        MoveSurvey::new(&goal, &cluster, running)
+        MoveSurvey::new(&goal, &cluster(replicas), running)
+    }
+
+    /// Whether the batch that balances the `listed` replicas is held back when the broker then lists those of `now`.
+    fn is_held_back(listed: &[&[i32]], running: &Reassignments, now: &[&[i32]]) -> bool {
+        let goal = json!({"brokers": [1, 2, 3], "rate": 1, "vacate": "undeclared", "balance": true});
+        let survey = MoveSurvey::new(&serde_json::from_value(goal).unwrap(), &cluster(listed), running);
+        let plan = survey.plan();
+        let batch = plan.batch(&survey.partitions);
+        assert!(!batch.is_empty() && batch.iter().all(|one| one.partition.id != id(0)), "{batch:?}");
+        PlanBasis::new(&survey, &batch).differs_from(&cluster(now).partitions)
+    }
+
+    #[test]
+    fn no_copy_moves_because_a_broker_still_lists_the_old_copy_of_another_partition() {
+        let (late, true_ones) = ([&[2, 1][..], &[1], &[1], &[3]], [&[2][..], &[1], &[1], &[3]]);
+        assert!(is_held_back(&late, &Reassignments::new(), &true_ones));
+        assert!(!is_held_back(&late, &Reassignments::new(), &late));
+    }
+
+    #[test]
+    fn a_running_move_holds_back_no_batch_when_it_goes_on_or_ends() {
+        let running = [(id(0), Reassignment { target: vec![2], adding: vec![2] })].into();
+        let (moving, ended) = ([&[2, 1][..], &[1], &[1], &[1]], [&[2][..], &[1], &[1], &[1]]);
+        assert!(!is_held_back(&moving, &running, &moving));
+        assert!(!is_held_back(&moving, &running, &ended));
     }
 
     #[test]

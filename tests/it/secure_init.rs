@@ -213,6 +213,7 @@ fn software_that_contains_the_plugin_keeps_its_newest_version() {
 fn a_range_of_addresses_is_refused_before_a_file_is_written() {
     let init = ["init", "--hosts", "192.0.2.[1-3]", "--with", "kafka"];
     Workplace::new().refuses(&init, &["`192.0.2.[1-3]` is a range", "name each host once"]);
+    Workplace::new().refuses(&["init", "--hosts", "[::1]"], &["`[::1]` is not the name or address of a host"]);
 }
 
 #[test]

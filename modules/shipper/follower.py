@@ -28,9 +28,9 @@ SEARCH_PAUSE_FACTOR = 20
 
 # Seconds after its last change in which every step looks at a file, and in which a renamed one stays open.
 LIVELY_FOR = 60
-# An open file keeps its disk space. A deleted one is closed after these seconds: without a write if it has been read
-# to its end, and since its deletion if not.
-DELETED_READ, DELETED_UNREAD = 3, 300
+# An open file keeps its disk space, so a deleted one is closed after these seconds.
+DELETED_READ = 3  # It was read to its end, and has had no write for so long.
+DELETED_UNREAD = 300  # It has unread lines, and was deleted so long ago.
 # Seconds for which a file is remembered after its end, and the most such files.
 REMEMBERED_FOR, MOST_REMEMBERED = 24 * 3600, 5000
 

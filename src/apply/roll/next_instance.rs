@@ -105,10 +105,11 @@ impl Executor<'_> {
         unhealthy: &BTreeSet<InstanceId>,
         leaders: &BTreeSet<InstanceId>,
     ) -> NextCandidates<'r> {
-        let (failing, healthy): (Vec<_>, Vec<_>) = left.iter().partition(|roll| unhealthy.contains(&roll.instance));
+        let (were_unhealthy, healthy): (Vec<_>, Vec<_>) =
+            left.iter().partition(|roll| unhealthy.contains(&roll.instance));
         let is_leader = |roll: &&Roll| leaders.contains(&roll.instance);
-        if !failing.is_empty() {
-            let (last, others): (Vec<_>, Vec<_>) = failing.into_iter().partition(is_leader);
+        if !were_unhealthy.is_empty() {
+            let (last, others): (Vec<_>, Vec<_>) = were_unhealthy.into_iter().partition(is_leader);
             let rolls = pick.of_next_zone(if others.is_empty() { last } else { others }, leaders);
             return NextCandidates { rolls, why: "it was unhealthy before the run" };
         }

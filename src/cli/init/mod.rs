@@ -110,13 +110,13 @@ fn add_service(
     let by_alias = || modules.iter().find(|module| alias(module) == Some(name));
     let Some(module) = modules.iter().find(|module| module.name.as_str() == name).or_else(by_alias) else {
         let near = nearest(name, usable_names(modules, is_secured)).map(|near| format!("did you mean `{near}`? "));
-        let help = format!("{}{}", near.unwrap_or_default(), offer(modules, is_secured));
+        let help = format!("{}{}", near.unwrap_or_default(), usable_names_help(modules, is_secured));
         return Err(CliError::with_help(format!("there is no module `{name}`"), help));
     };
     let Some(starter) = &module.release.starter else {
         return Err(CliError::with_help(
             format!("{name} needs parameters or downloads that init can't choose; nothing was written"),
-            format!("{}; then add {name} to the file: `esplan explain {name}`", offer(modules, is_secured)),
+            format!("{}; then add {name} to the file: `esplan explain {name}`", usable_names_help(modules, is_secured)),
         ));
     };
     if services.iter().any(|service| service.name.value == module.name.value) {
@@ -137,8 +137,7 @@ fn usable_names(modules: &[Arc<Module>], is_secured: bool) -> Vec<&str> {
     usable.clone().map(|module| module.name.as_str()).chain(usable.filter_map(alias)).collect()
 }
 
-/// Lists those names, for the help of an error.
-fn offer(modules: &[Arc<Module>], is_secured: bool) -> String {
+fn usable_names_help(modules: &[Arc<Module>], is_secured: bool) -> String {
     let command = if is_secured { "init --secure" } else { "init" };
     format!("{command} can use {}", usable_names(modules, is_secured).join(", "))
 }

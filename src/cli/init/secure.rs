@@ -91,7 +91,10 @@ fn refuse_open_services(first: &FirstPlatform, modules: &[Arc<Module>]) -> Resul
     }
     Err(CliError::with_help(
         format!("{}; nothing was written", refusals.join("; ")),
-        format!("{}; a role that you add later is listed by each plan as open", super::offer(modules, true)),
+        format!(
+            "{}; a role that you add later is listed by each plan as open",
+            super::usable_names_help(modules, true)
+        ),
     ))
 }
 

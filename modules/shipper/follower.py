@@ -29,8 +29,8 @@ SEARCH_PAUSE_FACTOR = 20
 # Seconds after its last change in which every step looks at a file, and in which a renamed one stays open.
 LIVELY_FOR = 60
 # An open file keeps its disk space, so a deleted one is closed after these seconds.
-DELETED_READ = 3  # It was read to its end, and has had no write for so long.
-DELETED_UNREAD = 300  # It has unread lines, and was deleted so long ago.
+DELETED_READ = 3  # It was read to its end, and has had no write for this long.
+DELETED_UNREAD = 300  # It has unread lines, and was deleted this long ago.
 # Seconds for which a file is remembered after its end, and the most such files.
 REMEMBERED_FOR, MOST_REMEMBERED = 24 * 3600, 5000
 

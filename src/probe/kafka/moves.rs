@@ -213,12 +213,12 @@ impl MoveRound<'_> {
     }
 }
 
-/// The replicas that a batch was planned from, as a broker listed them. One that has not heard of the end of a move lists
-/// the old and the new replicas. A plan from those would add a copy, or relieve a broker that is not too full.
+/// The replicas that a batch was planned from. A broker that has not heard of the end of a move lists the old and the new
+/// replicas. A plan from those would add a copy, or take one from a broker that is not too full.
 struct PlanBasis<'a>(BTreeMap<&'a PartitionId, &'a [BrokerId]>);
 
 impl<'a> PlanBasis<'a> {
-    /// Balancing counts the copies of all partitions. Those that are moving count with the target that the controller gave.
+    /// Balancing counts all copies, so it depends on every partition. A moving one is left out: the controller gave its target.
     fn new(survey: &'a MoveSurvey, batch: &[&PartitionMove<'a>]) -> Self {
         let listed = |one: &'a PlacedPartition| (&one.id, &one.replicas[..]);
         if survey.goal.balance {
@@ -279,8 +279,8 @@ mod tests {
 
     #[test]
     fn no_copy_moves_because_a_broker_still_lists_the_old_copy_of_another_partition() {
-        let (late, true_ones) = ([&[2, 1][..], &[1], &[1], &[3]], [&[2][..], &[1], &[1], &[3]]);
-        assert!(is_held_back(&late, &Reassignments::new(), &true_ones));
+        let (late, current) = ([&[2, 1][..], &[1], &[1], &[3]], [&[2][..], &[1], &[1], &[3]]);
+        assert!(is_held_back(&late, &Reassignments::new(), &current));
         assert!(!is_held_back(&late, &Reassignments::new(), &late));
     }
 

@@ -133,8 +133,10 @@ impl Ours {
         for host in places.hosts() {
             listing(&lab.prefix(&format!("node{host}")), &mut files);
         }
+        // A service that replaces a file in its folder below `run` changes the folder's time too.
         let theirs = |path: &str| {
-            path.split_once("/run/").is_some_and(|(_, path)| path.contains('/') && !path.starts_with("undo/"))
+            let Some((_, below_run)) = path.split_once("/run/") else { return false };
+            !below_run.starts_with("undo") && (below_run.contains('/') || Path::new(path).is_dir())
         };
         files.retain(|path, _| !theirs(path));
         Self { pids: places.pids(lab), files }

@@ -10,9 +10,9 @@ use es_cluster::desired::{Instance, Platform};
 use es_cluster::host::Connections as _;
 use es_cluster::inventory::Inventory;
 use es_cluster::model::{Digest, Name};
-use es_cluster::plan::{PlanInput, PlanOptions, health_waiver, plan};
+use es_cluster::plan::{PlanInput, PlanOptions, Reason, StepKind, health_waiver, plan};
 use es_cluster::probe::{check_stop_rules, running_with_stop_rules};
-use es_cluster::sim::{Behaviour, Effect, Faults, GenerationFault, SimCluster, Traced};
+use es_cluster::sim::{Behaviour, Crash, Effect, FaultTime, Faults, GenerationFault, SimCluster, Traced};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -109,14 +109,45 @@ fn leave_setting_changed(cluster: &SimCluster, platform: &Platform) {
     drive::drift(cluster, platform, Drift::UndoLeft(member));
 }
 
-/// Goes on with a change after a lost run has left a setting changed. Copies are missing when the plan is made.
-async fn continued_without_copies(copies_return: bool) -> Applied {
-    let (cluster, platform) = store_changed().await;
+/// The first state that a lost run can leave in which its canary serves, its settings are restored, and only the wait
+/// for health is left.
+async fn lost_while_canary_recovers(start: &SimCluster, platform: &Platform) -> SimCluster {
+    let mut at = 0;
+    loop {
+        let cluster = start.fork();
+        with_faults(&cluster, Faults { crash: Some(Crash { at, when: FaultTime::After }), ..Faults::default() });
+        converge(&cluster, platform, &How::default()).await;
+        assert!(cluster.operations() > at, "no crash leaves that state");
+        with_faults(&cluster, Faults::default());
+        drive::settle(&cluster).await;
+        let (plan, _) = plan_of(platform, &observe(&cluster, platform).await);
+        let restores = plan.steps.iter().any(|step| matches!(step.kind, StepKind::Undo { .. }));
+        if !restores && plan.steps.iter().any(|step| step.reason == [Reason::Unproven]) {
+            return cluster;
+        }
+        at += 1;
+    }
+}
+
+/// What a lost run has left of its canary.
+#[derive(Clone, Copy)]
+enum Leftover {
+    ChangedSetting,
+    WaitForHealth,
+}
+
+/// Goes on with a change after a lost run. Copies are missing when the plan is made.
+async fn continued_without_copies(leftover: Leftover, copies_return: bool) -> Applied {
+    let (mut cluster, platform) = store_changed().await;
     lose_copies(&cluster);
     let (plan, _) = plan_of(&platform, &observe_with_rules(&cluster, &platform).await);
     assert!(!plan.refusals.is_empty(), "without a lost run, missing copies refuse the plan");
 
-    leave_setting_changed(&cluster, &platform);
+    match leftover {
+        Leftover::ChangedSetting => leave_setting_changed(&cluster, &platform),
+        Leftover::WaitForHealth => cluster = lost_while_canary_recovers(&cluster, &platform).await,
+    }
+    lose_copies(&cluster);
     let inventory = observe_with_rules(&cluster, &platform).await;
     let (plan, _) = plan_of(&platform, &inventory);
     assert!(plan.refusals.is_empty(), "{:?}", plan.refusals);
@@ -129,15 +160,22 @@ async fn continued_without_copies(copies_return: bool) -> Applied {
 
 #[test]
 fn copies_that_a_lost_run_holds_back_do_not_refuse_the_next_run() {
-    paused(async { continued_without_copies(true).await.assert_done() });
+    paused(async { continued_without_copies(Leftover::ChangedSetting, true).await.assert_done() });
+}
+
+#[test]
+fn copies_that_the_canary_of_a_lost_run_still_recovers_do_not_refuse_the_next_run() {
+    paused(async { continued_without_copies(Leftover::WaitForHealth, true).await.assert_done() });
 }
 
 #[test]
 fn nothing_is_stopped_if_copies_stay_missing_after_a_lost_run() {
     paused(async {
-        let applied = continued_without_copies(false).await;
-        assert!(applied.failure().why.contains("not safe to stop"), "{}", applied.report());
-        assert!(applied.disturbed().is_empty(), "{}", applied.report());
+        for leftover in [Leftover::ChangedSetting, Leftover::WaitForHealth] {
+            let applied = continued_without_copies(leftover, false).await;
+            assert!(applied.failure().why.contains("not safe to stop"), "{}", applied.report());
+            assert!(applied.disturbed().is_empty(), "{}", applied.report());
+        }
     });
 }
 

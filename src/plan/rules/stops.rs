@@ -83,7 +83,7 @@ pub(in crate::plan) fn judge(
     safety: &mut Safety,
 ) {
     faults::judge(input, fully_up, steps, safety);
-    let checked_after_restore = checked_after_restore(steps);
+    let checked_after_recovery = checked_after_recovery(steps);
     let rolls = steps.iter().flat_map(|step| step.kind.rolls());
     let checked_rolls = rolls.filter(|roll| roll.has(|action| matches!(action, Action::CheckSafe)));
     let checked_by_run: BTreeSet<&InstanceId> = checked_rolls.map(|roll| &roll.instance).collect();
@@ -112,10 +112,10 @@ pub(in crate::plan) fn judge(
                 safety.warn(name.as_str(), format!("{message}; each stop waits until it holds"));
             }
         }
-        // A missing copy may be on its way while data moves, or be held back by a setting that the plan restores first.
-        // The run checks all rules again before the stop.
-        let awaits_restore = drain.is_none() && checked_after_restore.contains(id);
-        let passes = awaits_restore || broken_rules.iter().any(|(rule, _)| rule.passes);
+        // A missing copy may be on its way while data moves, or return when the plan has recovered from an interrupted
+        // run. The run checks all rules again before the stop.
+        let awaits_recovery = drain.is_none() && checked_after_recovery.contains(id);
+        let passes = awaits_recovery || broken_rules.iter().any(|(rule, _)| rule.passes);
         for (rule, verdict) in broken_rules {
             let name = instance.module.rule(rule.name.as_str());
             let stop = ForbiddenStop { id, rule, name, says: &verdict.says, passes, is_drained: drain.is_some() };
@@ -124,19 +124,23 @@ pub(in crate::plan) fn judge(
     }
 }
 
-/// Instances whose safety check follows an undo step of their service, which restores a setting after an interrupted
-/// run. Instances that all stop together have no such check: only the plan's refusal protects them.
-fn checked_after_restore(steps: &[Step]) -> BTreeSet<&InstanceId> {
-    let mut restored_services = BTreeSet::new();
+/// Instances whose safety check follows a step that finishes the work of an interrupted run on their service: it
+/// restores a setting, or waits until a restarted instance is healthy. Instances that all stop together have no such
+/// check: only the plan's refusal protects them.
+fn checked_after_recovery(steps: &[Step]) -> BTreeSet<&InstanceId> {
+    let mut recovered_services = BTreeSet::new();
     let mut instances = BTreeSet::new();
     for step in steps {
         if let StepKind::Undo { service, on_trial: false, .. } = &step.kind {
-            restored_services.insert(service);
+            recovered_services.insert(service);
         }
         for roll in step.kind.rolls() {
-            if restored_services.contains(&roll.service) && roll.has(|action| matches!(action, Action::CheckSafe)) {
+            if recovered_services.contains(&roll.service) && roll.has(|action| matches!(action, Action::CheckSafe)) {
                 instances.insert(&roll.instance);
             }
+        }
+        if step.reason.contains(&Reason::Unproven) {
+            recovered_services.extend(step.kind.rolls().iter().map(|roll| &roll.service));
         }
     }
     instances

@@ -234,8 +234,11 @@ impl<'a> PlanBasis<'a> {
         topics
     }
 
+    /// The replicas of a topic that is answered with an error are unknown, so they count as changed.
     fn differs_from(&self, rows: &[PartitionRow]) -> bool {
-        rows.iter().any(|row| self.0.get(&row.id).is_some_and(|replicas| *replicas != row.replicas))
+        let is_unknown = |row: &PartitionRow| row.id.number < 0;
+        let has_changed = |row: &PartitionRow| self.0.get(&row.id).is_some_and(|replicas| *replicas != row.replicas);
+        rows.iter().any(|row| is_unknown(row) || has_changed(row))
     }
 }
 
@@ -282,6 +285,16 @@ mod tests {
         let (late, current) = ([&[2, 1][..], &[1], &[1], &[3]], [&[2][..], &[1], &[1], &[3]]);
         assert!(is_held_back(&late, &Reassignments::new(), &current));
         assert!(!is_held_back(&late, &Reassignments::new(), &late));
+    }
+
+    #[test]
+    fn a_topic_that_is_answered_with_an_error_holds_back_the_batch() {
+        let survey = survey(&[&[1, 4]], &Reassignments::new());
+        let plan = survey.plan();
+        let basis = PlanBasis::new(&survey, &plan.batch(&survey.partitions));
+        let unanswered = PartitionRow { id: id(-1), leader: -1, replicas: Vec::new(), in_sync: Vec::new(), error: 5 };
+        assert!(basis.differs_from(&[unanswered]));
+        assert!(!basis.differs_from(&[]), "a deleted topic has no row");
     }
 
     #[test]

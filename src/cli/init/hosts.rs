@@ -27,7 +27,7 @@ pub(super) fn named(given: &[String]) -> Result<SshHostList, CliError> {
         let is_address = address.parse::<IpAddr>().is_ok();
         let short = address.split('.').next().unwrap_or(address).to_ascii_lowercase();
         let name = if is_address { format!("node{}", index + 1) } else { short };
-        // `[::1]` is an address in brackets, and no range.
+        // `[::1]` is no range. The next check refuses it.
         let why = if address.contains('[') && !address.starts_with('[') {
             "is a range, which --hosts does not take"
         } else if HostName::new(&name).is_err() {

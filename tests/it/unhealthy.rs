@@ -1,6 +1,7 @@
 //! Changes of services that were unhealthy before.
 
 use crate::apply::store_changed;
+use crate::leaving::{look, moved, redeclare};
 use crate::platform::declare::{declare, service_name};
 use crate::platform::drive::{
     self, Applied, How, apply_plan, converge, converged, observe, paused, plan_of, with_faults,
@@ -8,12 +9,13 @@ use crate::platform::drive::{
 use crate::platform::spec::{Change, Drift, example};
 use es_cluster::desired::{Instance, Platform};
 use es_cluster::host::Connections as _;
-use es_cluster::inventory::Inventory;
+use es_cluster::inventory::{Inventory, Verdict};
 use es_cluster::model::{Digest, Name};
-use es_cluster::plan::{PlanInput, PlanOptions, Reason, StepKind, health_waiver, plan};
+use es_cluster::plan::{Plan, PlanInput, PlanOptions, Reason, StepKind, health_waiver, plan};
 use es_cluster::probe::{check_stop_rules, running_with_stop_rules};
 use es_cluster::sim::{Behaviour, Crash, Effect, FaultTime, Faults, GenerationFault, SimCluster, Traced};
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 
 /// Changes a setting of several instances. `ailing` chooses which generations ail, from those before and after the change.
@@ -129,15 +131,15 @@ async fn lost_while_canary_recovers(start: &SimCluster, platform: &Platform) -> 
     }
 }
 
-/// What a lost run has left of its canary.
+/// What a lost run has left for the next one.
 #[derive(Clone, Copy)]
 enum Leftover {
     ChangedSetting,
     WaitForHealth,
 }
 
-/// Goes on with a change after a lost run. Copies are missing when the plan is made.
-async fn continued_without_copies(leftover: Leftover, copies_return: bool) -> Applied {
+/// A store whose change was lost with its run, and whose copies are missing.
+async fn lost_without_copies(leftover: Leftover) -> (SimCluster, Platform) {
     let (mut cluster, platform) = store_changed().await;
     lose_copies(&cluster);
     let (plan, _) = plan_of(&platform, &observe_with_rules(&cluster, &platform).await);
@@ -148,10 +150,21 @@ async fn continued_without_copies(leftover: Leftover, copies_return: bool) -> Ap
         Leftover::WaitForHealth => cluster = lost_while_canary_recovers(&cluster, &platform).await,
     }
     lose_copies(&cluster);
+    (cluster, platform)
+}
+
+fn refuses_only_copy(plan: &Plan) -> bool {
+    plan.refusals.iter().any(|refusal| refusal.name.as_str() == "beta.only-copy")
+}
+
+/// Goes on with a change after a lost run. Copies are missing when the plan is made.
+async fn continued_without_copies(leftover: Leftover, copies_return: bool) -> Applied {
+    let (cluster, platform) = lost_without_copies(leftover).await;
     let inventory = observe_with_rules(&cluster, &platform).await;
     let (plan, _) = plan_of(&platform, &inventory);
     assert!(plan.refusals.is_empty(), "{:?}", plan.refusals);
-    assert!(plan.warnings.iter().any(|warning| warning.name.as_str() == "beta.only-copy"), "{:?}", plan.warnings);
+    let warning = plan.warnings.iter().find(|warning| warning.name.as_str() == "beta.only-copy").expect("a warning");
+    assert!(warning.message.contains("add another copy"), "the copies may never return: {warning:?}");
     if copies_return {
         with_faults(&cluster, Faults::default());
     }
@@ -192,7 +205,44 @@ fn a_stop_of_all_instances_together_stays_refused_after_a_lost_run() {
         lose_copies(&cluster);
         leave_setting_changed(&cluster, &platform);
         let (plan, _) = plan_of(&platform, &observe_with_rules(&cluster, &platform).await);
-        assert!(plan.refusals.iter().any(|refusal| refusal.name.as_str() == "beta.only-copy"), "{:?}", plan.refusals);
+        assert!(refuses_only_copy(&plan), "{:?}", plan.refusals);
+    });
+}
+
+/// Removes the store's last instance, as if its module had no `drain`. Copies are missing.
+async fn removed_without_drain(cluster: &SimCluster, before: &Platform) -> (Platform, Inventory) {
+    let spec = moved(&example().changed(Change::Conf(1, 0)), (1, 0, 2), None, false);
+    let mut platform = redeclare(cluster, &spec, before);
+    look(cluster, &mut platform).await;
+    let removed = platform.removed.values_mut().next().expect("a removed instance");
+    Arc::make_mut(&mut removed.module).drain = None;
+    lose_copies(cluster);
+    let inventory = observe_with_rules(cluster, &platform).await;
+    (platform, inventory)
+}
+
+/// The run would not check the rule again.
+#[test]
+fn a_removal_without_a_drain_stays_refused_after_a_lost_run() {
+    paused(async {
+        for leftover in [Leftover::ChangedSetting, Leftover::WaitForHealth] {
+            let (cluster, before) = lost_without_copies(leftover).await;
+            let (platform, inventory) = removed_without_drain(&cluster, &before).await;
+            let (plan, _) = plan_of(&platform, &inventory);
+            assert!(refuses_only_copy(&plan), "{:?}", plan.warnings);
+        }
+    });
+}
+
+#[test]
+fn a_removal_without_a_drain_is_refused_while_a_rule_gets_no_answer() {
+    paused(async {
+        let (cluster, before) = store_changed().await;
+        let (platform, mut inventory) = removed_without_drain(&cluster, &before).await;
+        let answers = inventory.services.values_mut().flat_map(|service| service.safe.values_mut());
+        answers.flat_map(|rules| rules.values_mut()).for_each(|verdict| *verdict = Verdict::unanswered("timed out"));
+        let (plan, _) = plan_of(&platform, &inventory);
+        assert!(refuses_only_copy(&plan), "{:?}", plan.warnings);
     });
 }
 

@@ -101,32 +101,40 @@ pub(in crate::plan) fn judge(
             let verdict = answers.get(&rule.name).filter(|verdict| !verdict.holds())?;
             Some((rule, verdict))
         });
+        // Before a removal without a drain, the run checks only the rules that pass by themselves.
+        let is_skipped_by_run = |rule: &SafetyRule| is_removed && drain.is_none() && !rule.passes;
         let (unanswered, broken_rules): (Vec<_>, Vec<_>) =
             broken_rules.partition(|(_, verdict)| verdict.is_unanswered());
         for (rule, verdict) in unanswered {
             let name = instance.module.rule(rule.name.as_str());
             let message = format!("{}: the rule {name} got no answer: {}", instance.service, verdict.says);
-            if drain.is_some() || !checked_by_run.contains(id) {
+            if drain.is_some() || is_skipped_by_run(rule) || !checked_by_run.contains(id) {
                 safety.refuse(name.as_str(), message, "try again when the service answers");
             } else if !input.options.waivers.contains_key(&name) {
                 safety.warn(name.as_str(), format!("{message}; each stop waits until it holds"));
             }
         }
-        // A missing copy may be on its way while data moves, or return when the plan has recovered from an interrupted
-        // run. The run checks all rules again before the stop.
-        let awaits_recovery = drain.is_none() && checked_after_recovery.contains(id);
-        let passes = awaits_recovery || broken_rules.iter().any(|(rule, _)| rule.passes);
+        let has_passing_rule = broken_rules.iter().any(|(rule, _)| rule.passes);
         for (rule, verdict) in broken_rules {
+            let outlook = if is_skipped_by_run(rule) {
+                Outlook::Stays
+            } else if has_passing_rule {
+                Outlook::Passes
+            } else if drain.is_none() && checked_after_recovery.contains(id) {
+                Outlook::MayPassAfterRecovery
+            } else {
+                Outlook::Stays
+            };
             let name = instance.module.rule(rule.name.as_str());
-            let stop = ForbiddenStop { id, rule, name, says: &verdict.says, passes, is_drained: drain.is_some() };
+            let stop = ForbiddenStop { id, rule, name, says: &verdict.says, outlook, is_drained: drain.is_some() };
             stop.refuse(input, safety);
         }
     }
 }
 
-/// Instances whose safety check follows a step that finishes the work of an interrupted run on their service: it
-/// restores a setting, or waits until a restarted instance is healthy. Instances that all stop together have no such
-/// check: only the plan's refusal protects them.
+/// Instances whose safety check follows a step that finishes the work of an earlier run on their service: it restores
+/// a setting, or repairs an instance that was never seen healthy. Instances that all stop together have no such check:
+/// only the plan's refusal protects them.
 fn checked_after_recovery(steps: &[Step]) -> BTreeSet<&InstanceId> {
     let mut recovered_services = BTreeSet::new();
     let mut instances = BTreeSet::new();
@@ -139,11 +147,21 @@ fn checked_after_recovery(steps: &[Step]) -> BTreeSet<&InstanceId> {
                 instances.insert(&roll.instance);
             }
         }
-        if step.reason.contains(&Reason::Unproven) {
+        if step.wave == Some(Wave::Repair) && step.reason.contains(&Reason::Unproven) {
             recovered_services.extend(step.kind.rolls().iter().map(|roll| &roll.service));
         }
     }
     instances
+}
+
+/// What to expect of a broken rule. The run waits for one that may pass.
+#[derive(Clone, Copy)]
+enum Outlook {
+    Stays,
+    /// It passes by itself, or another broken rule does: a missing copy may be on its way while data moves.
+    Passes,
+    /// Copies may return once the plan has finished the work of an earlier run.
+    MayPassAfterRecovery,
 }
 
 /// A stop that a rule does not allow now.
@@ -153,8 +171,7 @@ struct ForbiddenStop<'a> {
     /// The full name of the rule.
     name: Name,
     says: &'a str,
-    /// Whether the run waits for it.
-    passes: bool,
+    outlook: Outlook,
     /// Whether the data of the instance is moved away first.
     is_drained: bool,
 }
@@ -162,17 +179,20 @@ struct ForbiddenStop<'a> {
 impl ForbiddenStop<'_> {
     fn refuse(&self, input: &PlanInput<'_>, safety: &mut Safety) {
         let Self { id, name, says, .. } = self;
-        if self.passes {
-            if !input.options.waivers.contains_key(name) {
-                safety.warn(name.as_str(), format!("{id}: {says}; the stop waits until that has passed"));
+        let other = "add another copy of its data, or move it away; then check again with `esplan gates`";
+        let help = self.rule.help.as_deref().unwrap_or(other);
+        let waits = format!("{id}: {says}; the stop waits until that has passed");
+        match self.outlook {
+            Outlook::Stays if self.is_drained => {
+                let help = "make room for its data on other instances, or declare it again";
+                safety.refuse(name.as_str(), format!("{id} can't be removed: {says}"), help);
             }
-        } else if self.is_drained {
-            let help = "make room for its data on other instances, or declare it again";
-            safety.refuse(name.as_str(), format!("{id} can't be removed: {says}"), help);
-        } else {
-            let other = "add another copy of its data, or move it away; then check again with `esplan gates`";
-            let help = self.rule.help.as_deref().unwrap_or(other);
-            safety.refuse(name.as_str(), format!("{id} can't be stopped: {says}"), help);
+            Outlook::Stays => safety.refuse(name.as_str(), format!("{id} can't be stopped: {says}"), help),
+            _ if input.options.waivers.contains_key(name) => {}
+            Outlook::Passes => safety.warn(name.as_str(), waits),
+            Outlook::MayPassAfterRecovery => {
+                safety.warn(name.as_str(), format!("{waits}; if it stays, {help}; --waive {name}=REASON accepts it"));
+            }
         }
     }
 }

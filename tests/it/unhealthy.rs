@@ -9,7 +9,7 @@ use crate::platform::drive::{
 use crate::platform::spec::{Change, Drift, example};
 use es_cluster::desired::{Instance, Platform};
 use es_cluster::host::Connections as _;
-use es_cluster::inventory::{Inventory, Verdict};
+use es_cluster::inventory::Inventory;
 use es_cluster::model::{Digest, Name};
 use es_cluster::plan::{Plan, PlanInput, PlanOptions, Reason, StepKind, health_waiver, plan};
 use es_cluster::probe::{check_stop_rules, running_with_stop_rules};
@@ -192,57 +192,56 @@ fn nothing_is_stopped_if_copies_stay_missing_after_a_lost_run() {
     });
 }
 
+/// A store whose instances all stop together for a new version, and whose copies are missing.
+async fn store_to_recreate() -> (SimCluster, Platform) {
+    let mut spec = example();
+    spec.services[1].recreate = true;
+    let (cluster, _) = converged(&spec, Behaviour::default(), 7).await;
+    drive::settle(&cluster).await;
+    let platform = declare(&spec.changed(Change::Version(1)));
+    cluster.declare(&platform);
+    lose_copies(&cluster);
+    (cluster, platform)
+}
+
 /// The run would not check the rules again.
 #[test]
 fn a_stop_of_all_instances_together_stays_refused_after_a_lost_run() {
     paused(async {
-        let mut spec = example();
-        spec.services[1].recreate = true;
-        let (cluster, _) = converged(&spec, Behaviour::default(), 7).await;
-        drive::settle(&cluster).await;
-        let platform = declare(&spec.changed(Change::Version(1)));
-        cluster.declare(&platform);
-        lose_copies(&cluster);
+        let (cluster, platform) = store_to_recreate().await;
         leave_setting_changed(&cluster, &platform);
         let (plan, _) = plan_of(&platform, &observe_with_rules(&cluster, &platform).await);
         assert!(refuses_only_copy(&plan), "{:?}", plan.refusals);
     });
 }
 
-/// Removes the store's last instance, as if its module had no `drain`. Copies are missing.
-async fn removed_without_drain(cluster: &SimCluster, before: &Platform) -> (Platform, Inventory) {
-    let spec = moved(&example().changed(Change::Conf(1, 0)), (1, 0, 2), None, false);
-    let mut platform = redeclare(cluster, &spec, before);
-    look(cluster, &mut platform).await;
-    let removed = platform.removed.values_mut().next().expect("a removed instance");
-    Arc::make_mut(&mut removed.module).drain = None;
-    lose_copies(cluster);
-    let inventory = observe_with_rules(cluster, &platform).await;
-    (platform, inventory)
-}
-
-/// The run would not check the rule again.
 #[test]
-fn a_removal_without_a_drain_stays_refused_after_a_lost_run() {
+fn a_rule_that_passes_by_itself_refuses_a_stop_of_all_instances_together() {
     paused(async {
-        for leftover in [Leftover::ChangedSetting, Leftover::WaitForHealth] {
-            let (cluster, before) = lost_without_copies(leftover).await;
-            let (platform, inventory) = removed_without_drain(&cluster, &before).await;
-            let (plan, _) = plan_of(&platform, &inventory);
-            assert!(refuses_only_copy(&plan), "{:?}", plan.warnings);
+        let (cluster, mut platform) = store_to_recreate().await;
+        for instance in platform.declared.values_mut() {
+            Arc::make_mut(&mut instance.module).safe_to_stop.iter_mut().for_each(|rule| rule.passes = true);
         }
+        let (plan, _) = plan_of(&platform, &observe_with_rules(&cluster, &platform).await);
+        assert!(refuses_only_copy(&plan), "the run would not wait for it: {:?}", plan.warnings);
     });
 }
 
+/// The plan need not know: it judges no rules while an instance is down, and only warns after a lost run.
 #[test]
-fn a_removal_without_a_drain_is_refused_while_a_rule_gets_no_answer() {
+fn an_instance_without_a_drain_is_not_removed_while_copies_are_missing() {
     paused(async {
-        let (cluster, before) = store_changed().await;
-        let (platform, mut inventory) = removed_without_drain(&cluster, &before).await;
-        let answers = inventory.services.values_mut().flat_map(|service| service.safe.values_mut());
-        answers.flat_map(|rules| rules.values_mut()).for_each(|verdict| *verdict = Verdict::unanswered("timed out"));
+        let (cluster, before) = converged(&example(), Behaviour::default(), 7).await;
+        drive::settle(&cluster).await;
+        let mut platform = redeclare(&cluster, &moved(&example(), (1, 0, 2), None, false), &before);
+        let inventory = look(&cluster, &mut platform).await;
+        let removed = platform.removed.values_mut().next().expect("a removed instance");
+        Arc::make_mut(&mut removed.module).drain = None;
         let (plan, _) = plan_of(&platform, &inventory);
-        assert!(refuses_only_copy(&plan), "{:?}", plan.warnings);
+        lose_copies(&cluster);
+        let applied = apply_plan(&cluster, &platform, &inventory, plan, &How::default()).await;
+        assert!(applied.disturbed().is_empty(), "{}", applied.report());
+        assert!(applied.failure().why.contains("not safe to stop"), "{}", applied.report());
     });
 }
 

@@ -61,7 +61,7 @@ pub(crate) enum StopPurpose {
     Recreate,
     /// A leader stops before the other instances know the new voters. One that never served is no member yet.
     HandOver,
-    /// A removal without a drain. The operator has waived the last copies, so only the rules count that pass by themselves.
+    /// A removal that skips its drain, because `last-copy` is waived. Only the rules count that pass by themselves.
     Discard,
 }
 

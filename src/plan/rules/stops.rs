@@ -101,30 +101,29 @@ pub(in crate::plan) fn judge(
             let verdict = answers.get(&rule.name).filter(|verdict| !verdict.holds())?;
             Some((rule, verdict))
         });
-        // Before a removal without a drain, the run checks only the rules that pass by themselves.
-        let is_skipped_by_run = |rule: &SafetyRule| is_removed && drain.is_none() && !rule.passes;
+        // Only the plan's refusal protects a stop that the run does not check.
+        let is_unchecked = drain.is_none() && !checked_by_run.contains(id);
         let (unanswered, broken_rules): (Vec<_>, Vec<_>) =
             broken_rules.partition(|(_, verdict)| verdict.is_unanswered());
         for (rule, verdict) in unanswered {
             let name = instance.module.rule(rule.name.as_str());
             let message = format!("{}: the rule {name} got no answer: {}", instance.service, verdict.says);
-            if drain.is_some() || is_skipped_by_run(rule) || !checked_by_run.contains(id) {
+            if drain.is_some() || is_unchecked {
                 safety.refuse(name.as_str(), message, "try again when the service answers");
             } else if !input.options.waivers.contains_key(&name) {
                 safety.warn(name.as_str(), format!("{message}; each stop waits until it holds"));
             }
         }
-        let has_passing_rule = broken_rules.iter().any(|(rule, _)| rule.passes);
+        let outlook = if is_unchecked {
+            Outlook::Stays
+        } else if broken_rules.iter().any(|(rule, _)| rule.passes) {
+            Outlook::Passes
+        } else if drain.is_none() && checked_after_recovery.contains(id) {
+            Outlook::MayPassAfterRecovery
+        } else {
+            Outlook::Stays
+        };
         for (rule, verdict) in broken_rules {
-            let outlook = if is_skipped_by_run(rule) {
-                Outlook::Stays
-            } else if has_passing_rule {
-                Outlook::Passes
-            } else if drain.is_none() && checked_after_recovery.contains(id) {
-                Outlook::MayPassAfterRecovery
-            } else {
-                Outlook::Stays
-            };
             let name = instance.module.rule(rule.name.as_str());
             let stop = ForbiddenStop { id, rule, name, says: &verdict.says, outlook, is_drained: drain.is_some() };
             stop.refuse(input, safety);
@@ -133,8 +132,7 @@ pub(in crate::plan) fn judge(
 }
 
 /// Instances whose safety check follows a step that finishes the work of an earlier run on their service: it restores
-/// a setting, or repairs an instance that was never seen healthy. Instances that all stop together have no such check:
-/// only the plan's refusal protects them.
+/// a setting, or repairs an instance that was never seen healthy.
 fn checked_after_recovery(steps: &[Step]) -> BTreeSet<&InstanceId> {
     let mut recovered_services = BTreeSet::new();
     let mut instances = BTreeSet::new();
@@ -181,7 +179,6 @@ impl ForbiddenStop<'_> {
         let Self { id, name, says, .. } = self;
         let other = "add another copy of its data, or move it away; then check again with `esplan gates`";
         let help = self.rule.help.as_deref().unwrap_or(other);
-        let waits = format!("{id}: {says}; the stop waits until that has passed");
         match self.outlook {
             Outlook::Stays if self.is_drained => {
                 let help = "make room for its data on other instances, or declare it again";
@@ -189,9 +186,13 @@ impl ForbiddenStop<'_> {
             }
             Outlook::Stays => safety.refuse(name.as_str(), format!("{id} can't be stopped: {says}"), help),
             _ if input.options.waivers.contains_key(name) => {}
-            Outlook::Passes => safety.warn(name.as_str(), waits),
+            Outlook::Passes => {
+                safety.warn(name.as_str(), format!("{id}: {says}; the stop waits until that has passed"))
+            }
             Outlook::MayPassAfterRecovery => {
-                safety.warn(name.as_str(), format!("{waits}; if it stays, {help}; --waive {name}=REASON accepts it"));
+                // A long warning is cut, so the help comes before the service's text.
+                let waits = format!("the stop of {id} waits until the rule holds (if it never does, {help})");
+                safety.warn(name.as_str(), format!("{waits}: {says}"));
             }
         }
     }

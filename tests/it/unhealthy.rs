@@ -2,7 +2,7 @@
 
 use crate::apply::store_changed;
 use crate::leaving::{look, moved, redeclare};
-use crate::platform::declare::{declare, service_name};
+use crate::platform::declare::{declare, service_name, spanned};
 use crate::platform::drive::{
     self, Applied, How, apply_plan, converge, converged, observe, paused, plan_of, with_faults,
 };
@@ -10,7 +10,7 @@ use crate::platform::spec::{Change, Drift, example};
 use es_cluster::desired::{Instance, Platform};
 use es_cluster::host::Connections as _;
 use es_cluster::inventory::Inventory;
-use es_cluster::model::{Digest, Name};
+use es_cluster::model::{Digest, Expr, Module, Name};
 use es_cluster::plan::{Plan, PlanInput, PlanOptions, Reason, StepKind, health_waiver, plan};
 use es_cluster::probe::{check_stop_rules, running_with_stop_rules};
 use es_cluster::sim::{Behaviour, Crash, Effect, FaultTime, Faults, GenerationFault, SimCluster, Traced};
@@ -227,21 +227,38 @@ fn a_rule_that_passes_by_itself_refuses_a_stop_of_all_instances_together() {
     });
 }
 
+/// Removes an instance of the store, with an edit of its module. Copies go missing after the plan is made.
+async fn removed_without_copies(edit: fn(&mut Module)) -> Applied {
+    let (cluster, before) = converged(&example(), Behaviour::default(), 7).await;
+    drive::settle(&cluster).await;
+    let mut platform = redeclare(&cluster, &moved(&example(), (1, 0, 2), None, false), &before);
+    let inventory = look(&cluster, &mut platform).await;
+    let removed = platform.removed.values_mut().next().expect("a removed instance");
+    edit(Arc::make_mut(&mut removed.module));
+    let (plan, _) = plan_of(&platform, &inventory);
+    lose_copies(&cluster);
+    apply_plan(&cluster, &platform, &inventory, plan, &How::default()).await
+}
+
 /// The plan need not know: it judges no rules while an instance is down, and only warns after a lost run.
 #[test]
 fn an_instance_without_a_drain_is_not_removed_while_copies_are_missing() {
     paused(async {
-        let (cluster, before) = converged(&example(), Behaviour::default(), 7).await;
-        drive::settle(&cluster).await;
-        let mut platform = redeclare(&cluster, &moved(&example(), (1, 0, 2), None, false), &before);
-        let inventory = look(&cluster, &mut platform).await;
-        let removed = platform.removed.values_mut().next().expect("a removed instance");
-        Arc::make_mut(&mut removed.module).drain = None;
-        let (plan, _) = plan_of(&platform, &inventory);
-        lose_copies(&cluster);
-        let applied = apply_plan(&cluster, &platform, &inventory, plan, &How::default()).await;
+        let applied = removed_without_copies(|module| module.drain = None).await;
         assert!(applied.disturbed().is_empty(), "{}", applied.report());
         assert!(applied.failure().why.contains("not safe to stop"), "{}", applied.report());
+    });
+}
+
+#[test]
+fn an_instance_that_stores_nothing_is_removed_while_copies_are_missing() {
+    paused(async {
+        let stores_nothing = |module: &mut Module| {
+            module.drain.as_mut().expect("a drain").when = Some(Expr(spanned("false".to_owned())));
+        };
+        let applied = removed_without_copies(stores_nothing).await;
+        applied.assert_done();
+        assert_eq!(applied.disturbed().len(), 1, "{}", applied.report());
     });
 }
 

@@ -61,7 +61,8 @@ pub(crate) enum StopPurpose {
     Recreate,
     /// A leader stops before the other instances know the new voters. One that never served is no member yet.
     HandOver,
-    /// A removal that skips its drain, because `last-copy` is waived. Only the rules count that pass by themselves.
+    /// A removal that skips the module's drain: the instance stores nothing, or `last-copy` is waived. Only the rules
+    /// count that pass by themselves.
     Discard,
 }
 

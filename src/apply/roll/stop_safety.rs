@@ -8,7 +8,7 @@ use crate::apply::run::Mutation;
 use crate::host::ProcessState;
 use crate::inventory::Verdict;
 use crate::model::InstanceId;
-use crate::plan::{Action, Refusal, Wave};
+use crate::plan::{Action, Wave};
 use futures::future::join_all;
 use std::fmt::Write as _;
 
@@ -57,12 +57,11 @@ impl InstanceRoll<'_> {
             return Ok(());
         }
         let keeps_data = self.roll.has(|action| matches!(action, Action::Drain { .. } | Action::Start { .. }));
-        let is_drain_waived = self.instance.module.drain.is_some() && self.run.plan.waives(Refusal::LAST_COPY);
         let purpose = match self.step.wave {
             Some(Wave::Repair | Wave::Stop) => StopPurpose::Care,
             Some(Wave::Recreate) => StopPurpose::Recreate,
             _ if self.hands_over() => StopPurpose::HandOver,
-            Some(Wave::Leave) if is_drain_waived && !keeps_data => StopPurpose::Discard,
+            Some(Wave::Leave) if self.instance.module.drain.is_some() && !keeps_data => StopPurpose::Discard,
             _ => StopPurpose::Change,
         };
         // Before a canary stops, all others are asked, and their hosts begin no watch: the waves that may follow need none.

@@ -187,7 +187,7 @@ impl ForbiddenStop<'_> {
             Outlook::Stays => safety.refuse(name.as_str(), format!("{id} can't be stopped: {says}"), help),
             _ if input.options.waivers.contains_key(name) => {}
             Outlook::Passes => {
-                safety.warn(name.as_str(), format!("{id}: {says}; the stop waits until that has passed"))
+                safety.warn(name.as_str(), format!("{id}: {says}; the stop waits until that has passed"));
             }
             Outlook::MayPassAfterRecovery => {
                 // A long warning is cut, so the help comes before the service's text.

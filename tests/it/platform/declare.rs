@@ -37,7 +37,7 @@ pub(crate) fn service_name(index: usize) -> ServiceName {
     ServiceName::new(SERVICES[index]).expect("name")
 }
 
-fn spanned<T>(value: T) -> Spanned<T> {
+pub(crate) fn spanned<T>(value: T) -> Spanned<T> {
     Spanned::new(value, Span::default())
 }
 

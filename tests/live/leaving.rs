@@ -7,6 +7,7 @@ use crate::load::{Load, Watched};
 use crate::look;
 use crate::masters;
 use crate::reference::{few_shards, lines_are_found, nothing_to_do, small};
+use serde_json::json;
 use std::path::{Path, PathBuf};
 
 /// The edits that add a host.
@@ -74,6 +75,19 @@ fn under_load(lab: &Lab, change: impl FnOnce()) {
     assert!(away("kafka") <= 1 && away("elasticsearch") <= 1, "{watched}");
 }
 
+/// A node deletes the folder of a shard that it has handed over only while no copy of that shard moves (`shardCanBeDeleted` in
+/// Elasticsearch's `IndicesStore`). If the last shard of a drain is rebalanced at once, the node stops before that.
+fn without_rebalancing(lab: &Lab, change: impl FnOnce()) {
+    let set_rebalancing = |value: Option<&str>| {
+        let body = json!({ "persistent": { "cluster.routing.rebalance.enable": value } }).to_string();
+        let answer = look::http("PUT", &lab.address(1), 9200, "/_cluster/settings", Some(&body)).expect("an answer");
+        assert_eq!(answer.0, 200, "{body}: {}", answer.1);
+    };
+    set_rebalancing(Some("none"));
+    change();
+    set_rebalancing(None);
+}
+
 #[test]
 #[ignore = "the whole platform takes minutes: `./test accept`"]
 fn a_host_is_added_and_another_one_is_removed_under_load() {
@@ -83,7 +97,7 @@ fn a_host_is_added_and_another_one_is_removed_under_load() {
     lab.esapply(&[]).expect(0);
     few_shards(&lab);
     under_load(&lab, || joins(&lab, &wider));
-    under_load(&lab, || leaves(&lab, &wider));
+    without_rebalancing(&lab, || under_load(&lab, || leaves(&lab, &wider)));
     holds_nothing(&lab, &wider);
     clients::every_service(&lab, &narrower);
     clients::every_beat(&lab, &narrower);

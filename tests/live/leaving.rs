@@ -75,8 +75,9 @@ fn under_load(lab: &Lab, change: impl FnOnce()) {
     assert!(away("kafka") <= 1 && away("elasticsearch") <= 1, "{watched}");
 }
 
-/// A node deletes the folder of a shard that it has handed over only while no copy of that shard moves (`shardCanBeDeleted` in
-/// Elasticsearch's `IndicesStore`). If the last shard of a drain is rebalanced at once, the node stops before that.
+/// Makes a change while shards are not rebalanced; a drain still moves them. A node deletes the folder of a shard that it has
+/// handed over only when all copies are started (`shardCanBeDeleted` in Elasticsearch's `IndicesStore`). If that shard were
+/// rebalanced at once, the drained node would be stopped with the folder still there, and `holds_nothing` would fail.
 fn without_rebalancing(lab: &Lab, change: impl FnOnce()) {
     let set_rebalancing = |value: Option<&str>| {
         let body = json!({ "persistent": { "cluster.routing.rebalance.enable": value } }).to_string();

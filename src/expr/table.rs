@@ -77,7 +77,7 @@ impl Table {
         }
         let result = Arc::new(compute()?);
         let size = result.size() + key.len();
-        if self.room.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |room| room.checked_sub(size)).is_ok() {
+        if self.room.try_update(Ordering::Relaxed, Ordering::Relaxed, |room| room.checked_sub(size)).is_ok() {
             results().insert(key, result.clone());
         }
         Ok(result)

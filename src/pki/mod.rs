@@ -7,6 +7,7 @@ mod own;
 mod own_checks;
 mod own_key;
 mod own_uses;
+mod provider;
 mod request;
 mod sign_program;
 mod signers;
@@ -16,6 +17,7 @@ pub use authority::{KeyAndCertificate, SigningKey, new_authority};
 pub use declared::check_authorities;
 pub use own::{OwnCertificates, RecordedSecrets, key_secrets};
 pub use own_key::{OwnKey, UnreadableKey};
+pub use provider::crypto_provider;
 pub use request::CertificateOrder;
 pub use signers::{Signers, is_valid_chain};
 

@@ -6,6 +6,7 @@
 use super::own::OwnCertificates;
 use super::own_key::UnreadableKey;
 use super::own_uses::{CertificateUse, TrustedCas};
+use super::provider::crypto_provider;
 use crate::certificates::{Certificate, CertificateFile, KeyAlgorithm, KeyFacts, utc_date};
 use crate::config::Loaded;
 use crate::desired::{Instance, Logins, ModuleObjection, ObjectionTime, Objections, Platform};
@@ -14,7 +15,6 @@ use crate::model::{InstanceId, RoleId};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tokio_rustls::rustls::client::verify_server_cert_signed_by_trust_anchor;
-use tokio_rustls::rustls::crypto::ring;
 use tokio_rustls::rustls::pki_types::{CertificateDer, UnixTime};
 use tokio_rustls::rustls::server::ParsedCertificate;
 use tokio_rustls::rustls::{CertificateError, Error as TlsError, RootCertStore};
@@ -297,7 +297,7 @@ fn why_rejected(chain: &[&Certificate], trusted: &[Certificate]) -> Option<Strin
     roots.add_parsable_certificates(trusted.iter().map(|ca| CertificateDer::from(ca.der())));
     let chain: Vec<CertificateDer<'_>> = chain.iter().map(|certificate| certificate.der().into()).collect();
     let (first, intermediates) = chain.split_first()?;
-    let algorithms = ring::default_provider().signature_verification_algorithms.all;
+    let algorithms = crypto_provider().signature_verification_algorithms.all;
     let verified = ParsedCertificate::try_from(first)
         .and_then(|first| verify_server_cert_signed_by_trust_anchor(&first, &roots, intermediates, time, algorithms));
     let why = match verified.err()? {

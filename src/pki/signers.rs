@@ -1,6 +1,7 @@
 //! Gets the certificates of one run from their CAs, and checks each before a host gets it.
 
 use super::authority::{chain_of, seconds};
+use super::provider::crypto_provider;
 use super::sign_program::SignProgram;
 use super::{CertificateOrder, SigningError, SigningKey};
 use crate::certificates::Certificate;
@@ -12,7 +13,6 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 use tokio::time::Instant;
 use tokio_rustls::rustls::RootCertStore;
-use tokio_rustls::rustls::crypto::ring;
 use tokio_rustls::rustls::pki_types::{CertificateDer, UnixTime};
 use tokio_rustls::rustls::server::WebPkiClientVerifier;
 
@@ -107,7 +107,7 @@ fn verify(chain: &[Certificate], cas: &[Certificate], time: u64) -> Result<(), S
     let der = |certificate: &Certificate| CertificateDer::from(certificate.der().to_vec());
     let mut roots = RootCertStore::empty();
     roots.add_parsable_certificates(cas.iter().map(der));
-    let verifier = WebPkiClientVerifier::builder_with_provider(Arc::new(roots), Arc::new(ring::default_provider()));
+    let verifier = WebPkiClientVerifier::builder_with_provider(Arc::new(roots), crypto_provider());
     let verifier = verifier.build().map_err(|why| why.to_string())?;
     let chain: Vec<CertificateDer<'_>> = chain.iter().map(der).collect();
     let (leaf, intermediates) = chain.split_first().ok_or("there is none")?;

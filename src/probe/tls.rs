@@ -7,6 +7,7 @@ use super::known_certificates::KnownOrTrusted;
 use crate::certificates::Certificate;
 use crate::inventory::printable;
 use crate::model::{Digest, Hidden};
+use crate::pki::crypto_provider;
 use crate::remote::Stream;
 use std::collections::BTreeMap;
 use std::error::Error;
@@ -14,7 +15,6 @@ use std::io;
 use std::sync::Arc;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::rustls::client::WebPkiServerVerifier;
-use tokio_rustls::rustls::crypto::ring;
 use tokio_rustls::rustls::pki_types::pem::PemObject as _;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 use tokio_rustls::rustls::{AlertDescription, CertificateError, ClientConfig, Error as TlsError, RootCertStore};
@@ -60,7 +60,7 @@ impl TlsSetup {
         if roots.is_empty() && pem.known.is_none() {
             return Err(wrong(format!("`{ca}` holds no certificate in PEM, so nothing can be verified with it")));
         }
-        let provider = Arc::new(ring::default_provider());
+        let provider = crypto_provider();
         let builder = ClientConfig::builder_with_provider(Arc::clone(&provider))
             .with_safe_default_protocol_versions()
             .map_err(|why| wrong(why.to_string()))?;

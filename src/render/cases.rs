@@ -48,7 +48,7 @@ impl Case {
 
 /// The report with its suites. `class` is the beginning of all class names. Any text is escaped.
 pub fn report(name: &str, class: &str, suites: &[(&str, Vec<Case>)]) -> String {
-    let mut writer = Writer::new_with_indent(Vec::new(), b' ', 2);
+    let mut writer = Writer::new_with_indent(Vec::new(), ' ', 2);
     // Writing to memory does not fail.
     if write(&mut writer, name, class, suites).is_err() {
         return String::new();

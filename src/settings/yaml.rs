@@ -1,7 +1,7 @@
 //! YAML, as a tree of settings.
 
 use super::{Scalar, Setting, SettingValue, Unreadable};
-use granit_parser::{Event, Parser, ScalarStyle, ScanError, Span, options};
+use granit_parser::{Event, Parser, ScalarStyle, ScanError, Span};
 use std::collections::BTreeMap;
 
 /// Limit of nodes in one file. Nodes that an alias repeats count each time: a small text can unfold to a very large
@@ -12,7 +12,7 @@ const DEEPEST: usize = 64;
 
 /// The settings. Nested maps are flattened: the path of a setting has the names of its maps.
 pub(super) fn parse(text: &str) -> Result<Vec<Setting>, Unreadable> {
-    let events = Parser::new_from_str_with_options(text, options! { emit_comments: false });
+    let events = Parser::new_from_str(text);
     let mut reader = YamlReader { events, anchors: BTreeMap::new(), nodes: 0, line: 1 };
     let mut settings = Vec::new();
     let Some(root) = reader.document()? else { return Ok(settings) };
@@ -87,7 +87,10 @@ impl<'t, P: Iterator<Item = Result<(Event<'t>, Span), ScanError>>> YamlReader<'t
         let mut root = None;
         while let Some(event) = self.next()? {
             match event {
-                Event::StreamStart | Event::StreamEnd | Event::DocumentStart(..) | Event::DocumentEnd => {}
+                Event::StreamStart { .. }
+                | Event::StreamEnd { .. }
+                | Event::DocumentStart { .. }
+                | Event::DocumentEnd { .. } => {}
                 _ if root.is_some() => return Err(self.wrong("a second document begins here")),
                 event => root = Some(self.node(event, 0)?),
             }
@@ -116,14 +119,14 @@ impl<'t, P: Iterator<Item = Result<(Event<'t>, Span), ScanError>>> YamlReader<'t
             return Err(self.wrong("the file is too large or too deeply nested for a configuration"));
         }
         let (value, anchor) = match event {
-            Event::Scalar(text, style, anchor, tag) => {
-                let plain = style == ScalarStyle::Plain && tag.is_none();
-                (YamlTree::Scalar(Scalar { text: text.into_owned(), plain }), anchor)
+            Event::Scalar { value, style, anchor_id, tag, .. } => {
+                let plain = matches!(style, ScalarStyle::Plain { .. }) && tag.is_none();
+                (YamlTree::Scalar(Scalar { text: value.into_owned(), plain }), anchor_id)
             }
-            Event::SequenceStart(_, anchor, _) => (YamlTree::List(self.list(depth)?), anchor),
-            Event::MappingStart(_, anchor, _) => (YamlTree::Map(self.map(depth)?), anchor),
-            Event::Alias(anchor) => {
-                let node = self.anchors.get(&anchor).cloned();
+            Event::SequenceStart { anchor_id, .. } => (YamlTree::List(self.list(depth)?), anchor_id),
+            Event::MappingStart { anchor_id, .. } => (YamlTree::Map(self.map(depth)?), anchor_id),
+            Event::Alias { anchor_id, .. } => {
+                let node = self.anchors.get(&anchor_id).cloned();
                 let node = node.ok_or_else(|| self.wrong("an alias refers to a node that contains it"))?;
                 self.nodes += node.count();
                 return Ok(node);
@@ -141,7 +144,7 @@ impl<'t, P: Iterator<Item = Result<(Event<'t>, Span), ScanError>>> YamlReader<'t
         let mut items = Vec::new();
         loop {
             match self.next()?.ok_or_else(|| self.wrong("a list has no end"))? {
-                Event::SequenceEnd => return Ok(items),
+                Event::SequenceEnd { .. } => return Ok(items),
                 event => items.push(self.node(event, depth + 1)?),
             }
         }
@@ -152,7 +155,7 @@ impl<'t, P: Iterator<Item = Result<(Event<'t>, Span), ScanError>>> YamlReader<'t
         let mut merged = Vec::new();
         loop {
             let name = match self.next()?.ok_or_else(|| self.wrong("a map has no end"))? {
-                Event::MappingEnd => break,
+                Event::MappingEnd { .. } => break,
                 event => self.node(event, depth + 1)?,
             };
             let YamlTree::Scalar(name) = name.value else { return Err(self.wrong("a name is a list or a map")) };

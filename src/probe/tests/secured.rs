@@ -5,6 +5,7 @@ use crate::desired::Platform;
 use crate::host::{Question, Services as _};
 use crate::inventory::Verdict;
 use crate::model::{Auth, Connection, Digest, LoginStep, Module, Parse, Probe, ProbeOn, Secret, SecretRef, Tls, Value};
+use crate::pki::crypto_provider;
 use crate::probe::{Prober, Tunnels};
 use crate::remote::Local;
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair, date_time_ymd};
@@ -15,7 +16,7 @@ use tokio_rustls::TlsAcceptor;
 use tokio_rustls::rustls::pki_types::pem::PemObject as _;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use tokio_rustls::rustls::server::WebPkiClientVerifier;
-use tokio_rustls::rustls::{RootCertStore, ServerConfig, crypto::ring};
+use tokio_rustls::rustls::{RootCertStore, ServerConfig};
 
 const VALUE: &str = "open \"sesame\" & more";
 
@@ -51,7 +52,7 @@ async fn answers(mut stream: impl AsyncRead + AsyncWrite + Unpin, authorization:
 async fn https((chain, key): (String, String), clients: Option<&Ca>) -> u16 {
     let chain = CertificateDer::pem_slice_iter(chain.as_bytes()).collect::<Result<Vec<_>, _>>().unwrap();
     let key = PrivateKeyDer::from_pem_slice(key.as_bytes()).unwrap();
-    let provider = Arc::new(ring::default_provider());
+    let provider = crypto_provider();
     let builder =
         ServerConfig::builder_with_provider(Arc::clone(&provider)).with_safe_default_protocol_versions().unwrap();
     let builder = match clients {

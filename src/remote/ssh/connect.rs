@@ -29,15 +29,20 @@ const CIPHERS: &[cipher::Name] = &[
     cipher::AES_128_CTR,
 ];
 
-/// The key exchanges that are cheap for the controller. They come before the others of russh, whose groups of 8192 bits take
-/// a second of its processor for each connection. A host in FIPS mode has only the NIST curves and such groups.
-const CHEAP_EXCHANGES: &[kex::Name] = &[
+/// The key exchanges, the cheapest for the controller first: a group of 8192 bits takes a second of its processor for each
+/// connection. A host in FIPS mode has only the NIST curves and such groups.
+const EXCHANGES: &[kex::Name] = &[
     kex::MLKEM768X25519_SHA256,
     kex::CURVE25519,
     kex::CURVE25519_PRE_RFC_8731,
     kex::ECDH_SHA2_NISTP256,
     kex::ECDH_SHA2_NISTP384,
     kex::ECDH_SHA2_NISTP521,
+    kex::DH_GEX_SHA256,
+    kex::DH_G15_SHA512,
+    kex::DH_G16_SHA512,
+    kex::DH_G17_SHA512,
+    kex::DH_G18_SHA512,
 ];
 
 /// A connection after the login.
@@ -91,21 +96,21 @@ pub(super) async fn connect(
 fn config(settings: &SshSettings, known: &KnownHosts) -> Config {
     let names = &settings.trust.names;
     let usual_exchanges = Preferred::DEFAULT.kex;
-    let other_exchanges = usual_exchanges.iter().filter(|name| !CHEAP_EXCHANGES.contains(name));
-    Config {
-        preferred: Preferred {
-            kex: CHEAP_EXCHANGES.iter().chain(other_exchanges).copied().collect(),
-            key: Cow::Owned(known.kinds(names)),
-            host_key_certificates: Cow::Owned(known.certificate_kinds(names)),
-            cipher: Cow::Borrowed(CIPHERS),
-            compression: Cow::Borrowed(&[compression::NONE]),
-            ..Preferred::DEFAULT
-        },
-        keepalive_interval: settings.alive_every,
-        keepalive_max: settings.alive_max,
-        nodelay: true,
-        ..Config::default()
-    }
+    // The rest of russh's list has the weakest group, and the names that announce extensions such as strict key exchange.
+    let other_exchanges = usual_exchanges.iter().filter(|name| !EXCHANGES.contains(name));
+    let mut config = Config::default();
+    config.preferred = Preferred {
+        kex: EXCHANGES.iter().chain(other_exchanges).copied().collect(),
+        key: Cow::Owned(known.kinds(names)),
+        host_key_certificates: Cow::Owned(known.certificate_kinds(names)),
+        cipher: Cow::Borrowed(CIPHERS),
+        compression: Cow::Borrowed(&[compression::NONE]),
+        ..Preferred::DEFAULT
+    };
+    config.keepalive_interval = settings.alive_every;
+    config.keepalive_max = settings.alive_max;
+    config.nodelay = true;
+    config
 }
 
 fn no_session(

@@ -8,7 +8,7 @@
 use super::signer::Signer;
 use russh::keys::signature::Verifier as _;
 use russh::keys::ssh_key::Signature;
-use russh::keys::ssh_key::encoding::{Decode as _, Encode as _, Reader as _};
+use russh::keys::ssh_key::encoding::{Decode as _, Decoder, Encode as _};
 use russh::keys::{HashAlg, PublicKey};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -84,7 +84,8 @@ impl SigningErrand {
 impl AgentClient<'_> {
     /// The answer; `None` is a refusal.
     async fn answer(&mut self, message: &[u8]) -> Option<Vec<u8>> {
-        let (kind, mut rest) = message.split_first()?;
+        let (kind, rest) = message.split_first()?;
+        let mut rest = Decoder::from_bytes(rest).ok()?;
         match *kind {
             REQUEST_IDENTITIES => self.identities(),
             EXTENSION => self.bind(&mut rest),
@@ -102,7 +103,7 @@ impl AgentClient<'_> {
     }
 
     /// Binds the client to its connection, whose host has signed the session identifier.
-    fn bind(&mut self, rest: &mut &[u8]) -> Option<Vec<u8>> {
+    fn bind(&mut self, rest: &mut Decoder<&[u8]>) -> Option<Vec<u8>> {
         if String::decode(rest).ok()? != "session-bind@openssh.com" || self.session.is_some() {
             return None;
         }
@@ -122,10 +123,10 @@ impl AgentClient<'_> {
         Some(vec![SUCCESS])
     }
 
-    async fn sign(&mut self, rest: &mut &[u8]) -> Option<Vec<u8>> {
+    async fn sign(&mut self, rest: &mut Decoder<&[u8]>) -> Option<Vec<u8>> {
         let (blob, data) = (Vec::<u8>::decode(rest).ok()?, Vec::<u8>::decode(rest).ok()?);
         let flags = u32::decode(rest).ok()?;
-        if blob != self.errand.shown || self.login(&mut data.as_slice(), &blob).is_none() {
+        if blob != self.errand.shown || self.login(&mut Decoder::from_bytes(&data).ok()?, &blob).is_none() {
             return None;
         }
         let hash = match flags {
@@ -143,7 +144,7 @@ impl AgentClient<'_> {
     }
 
     /// Whether it is a login of the agreed user with our key, on the connection that the client is bound to.
-    fn login(&self, data: &mut &[u8], blob: &[u8]) -> Option<()> {
+    fn login(&self, data: &mut Decoder<&[u8]>, blob: &[u8]) -> Option<()> {
         let session = Vec::<u8>::decode(data).ok()?;
         let (kind, user) = (u8::decode(data).ok()?, String::decode(data).ok()?);
         let (service, method) = (String::decode(data).ok()?, String::decode(data).ok()?);

@@ -204,3 +204,20 @@ async fn text_from_a_server_is_shown_without_its_escapes() {
     let refused = TransportError::Unreachable { why };
     assert!(refused.to_string().starts_with("the host can't be reached: "));
 }
+
+/// The library's own list of algorithms changes between its releases.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_hardened_host_is_reached_with_the_one_algorithm_that_it_allows() {
+    for only in [
+        "KexAlgorithms curve25519-sha256",
+        "KexAlgorithms ecdh-sha2-nistp384",
+        "KexAlgorithms diffie-hellman-group14-sha256",
+        "KexAlgorithms diffie-hellman-group16-sha512",
+        "Ciphers chacha20-poly1305@openssh.com",
+        "Ciphers aes256-gcm@openssh.com",
+        "Ciphers aes256-ctr\nMACs hmac-sha2-256",
+        "Ciphers aes128-ctr\nMACs hmac-sha2-512-etm@openssh.com",
+    ] {
+        assert_eq!(answers(&Server::with(only).ssh()).await, Ok(()), "{only}");
+    }
+}

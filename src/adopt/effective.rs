@@ -56,7 +56,7 @@ impl EffectiveSettings {
 
     /// The words of a list, or of a text with commas.
     pub(super) fn words(&self, name: &str) -> Vec<String> {
-        self.all.iter().rfind(|setting| setting.name() == name).map(|setting| setting.value.words()).unwrap_or_default()
+        self.all.iter().rfind(|setting| setting.name() == name).map_or_default(|setting| setting.value.words())
     }
 
     /// The values as texts, by name. A list has commas between its words.

@@ -58,7 +58,7 @@ pub fn wanted_files(found: &FoundProcess, modules: &[Arc<Module>]) -> Option<Ins
     let plugins = known.plugins.iter().map(|place| (home.to_owned(), place.file.clone()));
     Some(InstallationFiles {
         data: installation.data_folders().into_iter().next().unwrap_or_default(),
-        id: known.id.as_ref().map(|(file, _)| file.clone()).unwrap_or_default(),
+        id: known.id.as_ref().map_or_default(|(file, _)| file.clone()),
         config_folder: config_folder.to_owned(),
         paths: [certificates::paths(&installation), software::version_files(&installation)].concat(),
         patterns: options.chain(plugins).filter(|(folder, _)| !folder.is_empty()).collect(),

@@ -110,7 +110,7 @@ impl<'m> HostReader<'_, 'm> {
             ours.extend(sorted.ours);
             notes.extend(sorted.notes);
         }
-        let listed = file.map(|text| members(module, text)).unwrap_or_default();
+        let listed = file.map_or_default(|text| members(module, text));
         let id = self.id(installation, &listed, notes);
         if let Some(own) = listed.iter().find(|member| Some(member.id) == id) {
             said_of_member(module, own, &mut lines);

@@ -42,10 +42,10 @@ fn common<'a>(all: &[&'a BTreeMap<String, String>]) -> BTreeMap<&'a str, &'a str
 fn role(group: &RoleGroup<'_>, cluster: &Cluster, version_line: &str, text: &mut String) {
     let members: Vec<&AdoptedInstance<'_>> = group.members.values().collect();
     let hosts: Vec<&str> = group.members.keys().map(HostName::as_str).collect();
-    let label = group.label.as_ref().map(|label| format!(" {}", quoted(label))).unwrap_or_default();
+    let label = group.label.as_ref().map_or_default(|label| format!(" {}", quoted(label)));
     let lines = common(&members.iter().map(|one| &one.lines).collect::<Vec<_>>());
     let free = common(&members.iter().map(|one| &one.free).collect::<Vec<_>>());
-    let adopt = members.first().map(|one| adopt_line(one)).unwrap_or_default();
+    let adopt = members.first().map_or_default(|one| adopt_line(one));
     let ours: BTreeSet<&str> = members.iter().flat_map(|one| &one.ours).map(String::as_str).collect();
     let service = group.service.as_ref().map(|service| format!(" service={}", quoted(service)));
     let (module, service) = (&group.module.name.value, service.unwrap_or_default());

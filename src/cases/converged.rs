@@ -53,7 +53,7 @@ pub fn converged(platform: &Platform) -> Inventory {
 
 fn running(instance: &Instance, host: &DesiredHost, pid: u32) -> InstanceObservation {
     let observed = |file: &DesiredFile| {
-        let content = Some(file.content.to_string()).filter(|_| !file.secret);
+        let content = (!file.secret).then(|| file.content.to_string());
         (file.path().to_owned(), FileObservation { sha256: file.sha256, mode: file.mode, content })
     };
     let extract =

@@ -265,7 +265,7 @@ impl CaseProbes<'_> {
 
     /// The declared instances of the service, also those that are down: a gate waits for them.
     fn members(&self) -> Vec<InstanceId> {
-        self.platform.services.get(&self.instance.service).map(|service| service.instances.clone()).unwrap_or_default()
+        self.platform.services.get(&self.instance.service).map_or_default(|service| service.instances.clone())
     }
 
     /// What happened since the last question. A request without an answer fails the case, whatever the verdict is.

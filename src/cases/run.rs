@@ -325,8 +325,8 @@ fn in_words(reports: &[Diag]) -> String {
         let label = if report.label.is_empty() { String::new() } else { format!(" ({})", report.label) };
         // The declaration is put together from the case and its platform, so its lines are those of no file.
         let place = report.place().filter(|place| !place.file.ends_with(declaration::FILE));
-        let place = place.map(|place| format!("{}:{}: ", place.file, place.line)).unwrap_or_default();
-        let help = report.help.as_ref().map(|help| format!("; help: {help}")).unwrap_or_default();
+        let place = place.map_or_default(|place| format!("{}:{}: ", place.file, place.line));
+        let help = report.help.as_ref().map_or_default(|help| format!("; help: {help}"));
         format!("  {place}{}{label}{help}", report.message)
     };
     reports.iter().map(line).collect::<Vec<_>>().join("\n")

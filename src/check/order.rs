@@ -207,7 +207,7 @@ mod tests {
         assert_eq!(lanes.segments(), [0..4, 4..5]);
         assert!(!lanes.is_flat(&(0..4)) && lanes.may_overlap(1, 2) && lanes.is_before(0, 1));
         assert_eq!(order(&[&[], &[0], &[0], &[1]]).segments(), [0..1, 1..4]);
-        assert!(order(&[]).segments().is_empty());
+        assert_eq!(order(&[]).segments().len(), 0);
     }
 
     proptest! {

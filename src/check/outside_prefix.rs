@@ -28,7 +28,7 @@ pub(super) fn judge(reading: &Reading<'_>, violations: &mut Vec<Violation>) {
                     let (step, host, name) = (step.id.0.clone(), host.clone(), name.clone());
                     violations.push(Violation::NotAllowed { step, host, name, value: *value });
                 }
-                let path = reading.platform.hosts.get(host).map(DesiredHost::kernel_file).unwrap_or_default();
+                let path = reading.platform.hosts.get(host).map_or_default(DesiredHost::kernel_file);
                 (!listed.contains(&(host, path.as_str()))).then(|| (host.clone(), path))
             }
             StepKind::Install { host, packages } => {

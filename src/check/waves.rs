@@ -60,7 +60,7 @@ fn judge_staging(reading: &Reading<'_>, violations: &mut Vec<Violation>) {
         let from = staging.partition_point(|other| *other < segment_start);
         let possibly_late = staging.get(from..).unwrap_or_default();
         for late in possibly_late.iter().filter(|other| !reading.order.is_before(**other, number)) {
-            let staging = steps.get(*late).map(|step| step.id.0.clone()).unwrap_or_default();
+            let staging = steps.get(*late).map_or_default(|step| step.id.0.clone());
             violations.push(Violation::DisturbsBeforeStaging { step: step.id.0.clone(), staging });
         }
     }
@@ -84,7 +84,7 @@ fn judge_final_steps(reading: &Reading<'_>, violations: &mut Vec<Violation>) {
         };
         let rolling = rolling.into_iter().flatten().filter(must_precede);
         for other in rolling.filter(|other| !reading.order.is_before(**other, number)) {
-            let roll = steps.get(*other).map(|step| step.id.0.clone()).unwrap_or_default();
+            let roll = steps.get(*other).map_or_default(|step| step.id.0.clone());
             violations.push(Violation::EndsTooEarly { step: step.id.0.clone(), roll });
         }
     }

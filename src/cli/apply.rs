@@ -219,7 +219,7 @@ impl ApplyCommand {
             other => other,
         });
         let purge = selection::purged(&self.args.purge)?;
-        let accepted_claims = saved.map(saved::accepted_claims).unwrap_or_default();
+        let accepted_claims = saved.map_or_default(saved::accepted_claims);
         Ok(Demands { canary_only: self.args.run.canary_only, request, purge, accepted_claims })
     }
 
@@ -232,7 +232,7 @@ impl ApplyCommand {
             Some(Request::Destroy { .. }) if planned.plan.outcome() == Outcome::Nothing => {
                 destroy::nothing_to_do(planned)
             }
-            _ => plan::text(planned, self.args.plan.diff, terminal) + &provenance.map(saved::about).unwrap_or_default(),
+            _ => plan::text(planned, self.args.plan.diff, terminal) + &provenance.map_or_default(saved::about),
         };
         self.view(planned, terminal).show(&text);
     }

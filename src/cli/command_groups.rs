@@ -32,7 +32,7 @@ pub(super) fn grouped(program: Command) -> Command {
             _ = writeln!(list, "\n{heading}:");
         }
         for command in commands {
-            let about = command.get_about().map(ToString::to_string).unwrap_or_default();
+            let about = command.get_about().map_or_default(ToString::to_string);
             let name = format!("  {}", command.get_name());
             _ = writeln!(list, "{name:<INDENT$}{}", wrapped(&about, INDENT, INDENT, WIDTH));
         }

@@ -90,7 +90,7 @@ fn read(dir: &Path) -> Result<ConfigFolder, CliError> {
         return Err(CliError::with_help(format!("{} has no folder `conf`", dir.display()), help));
     }
     let real = fs::canonicalize(dir).unwrap_or_else(|_| dir.to_path_buf());
-    let name = real.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
+    let name = real.file_name().map_or_default(|name| name.to_string_lossy().into_owned());
     let mut legacy = ConfigFolder { name, ..ConfigFolder::default() };
     let mut files_left = MOST_FILES;
     read_below(&conf, "", 0, &mut files_left, &mut legacy);

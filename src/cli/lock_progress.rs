@@ -70,7 +70,7 @@ impl<'a> LockProgress<'a> {
 
     /// The clients of registries report nothing themselves, so their artifacts are only named.
     fn lines(&self, elapsed: Duration) -> Vec<String> {
-        let names: Vec<String> = self.fetching.lock().map(|names| names.iter().cloned().collect()).unwrap_or_default();
+        let names: Vec<String> = self.fetching.lock().map_or_default(|names| names.iter().cloned().collect());
         let heading =
             (!names.is_empty()).then(|| format!("still fetching {} ({} s)", names.join(", "), elapsed.as_secs()));
         heading.into_iter().chain(self.downloads.progress().iter().map(download_line)).collect()
@@ -78,7 +78,7 @@ impl<'a> LockProgress<'a> {
 }
 
 fn download_line(download: &DownloadProgress) -> String {
-    let total = download.total.map(|total| format!(" of {}", bytes(total))).unwrap_or_default();
+    let total = download.total.map_or_default(|total| format!(" of {}", bytes(total)));
     format!("  {}: {}{total}, {}/s", download.file, bytes(download.bytes), bytes(download.bytes_per_second))
 }
 

@@ -158,7 +158,7 @@ const fn missing(condition: &Uncovered) -> &'static str {
 }
 
 fn at(place: Option<&Place>) -> String {
-    place.map(|place| format!("{}:{}", place.file, place.line)).unwrap_or_default()
+    place.map_or_default(|place| format!("{}:{}", place.file, place.line))
 }
 
 fn json(report: &ModuleReport) -> serde_json::Value {

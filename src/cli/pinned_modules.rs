@@ -74,7 +74,7 @@ fn read_sums(folder: &Path) -> Result<BTreeMap<String, Digest>, String> {
     let entry = |line: &str| {
         let (digest, path) = line.split_once("  ")?;
         let inside = !path.split('/').any(|part| matches!(part, "" | "." | ".."));
-        Some((path.to_owned(), Digest::parse(digest).ok()?)).filter(|_| inside)
+        inside.then_some((path.to_owned(), Digest::parse(digest).ok()?))
     };
     lines.map(|line| entry(line).ok_or_else(|| format!("{SUMS} has a line that is no digest with a path"))).collect()
 }

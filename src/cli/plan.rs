@@ -64,9 +64,7 @@ fn rendered(format: Format, planned: &Planned, places: &RolePlaces, options: &Te
     }
     let time = match format {
         Format::Text => render::takes_text(plan, durations, options),
-        Format::Markdown => {
-            render::takes(plan, durations).map(|time| format!("\n_Time: {time}_\n")).unwrap_or_default()
-        }
+        Format::Markdown => render::takes(plan, durations).map_or_default(|time| format!("\n_Time: {time}_\n")),
         _ => String::new(),
     };
     text + &time + &digest_line(format, plan)

@@ -306,5 +306,5 @@ fn a_brought_role_has_the_newest_tested_version_and_a_declaration_goes_first() {
     };
     assert_eq!(meters(""), ["2.0 on 4 hosts, 0 set"]);
     assert_eq!(meters(r#"meter on="node1" { level 2; version "1.0"; }"#), ["1.0 on 4 hosts, 1 set"]);
-    assert!(meters(r#"meter external="10.0.0.1" { version "1.0"; }"#).is_empty());
+    assert_eq!(meters(r#"meter external="10.0.0.1" { version "1.0"; }"#), [""; 0]);
 }

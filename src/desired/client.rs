@@ -76,7 +76,7 @@ impl Platform {
         }
         let known: BTreeMap<_, _> = listeners.iter().flat_map(|one| one.accounts(&instances)).collect();
         let help = if known.is_empty() { "leave out --account".to_owned() } else { one_of(&known) };
-        let at = choice.listener.map(|listener| format!(" for the listener {listener}")).unwrap_or_default();
+        let at = choice.listener.map_or_default(|listener| format!(" for the listener {listener}"));
         Err(NoAccess { message: format!("{name} has no account `{user}`{at}"), help })
     }
 

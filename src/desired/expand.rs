@@ -53,7 +53,7 @@ fn with_inputs(
         platform.phase_renderer =
             Some(Arc::new(RenderSource { cluster, modules, lock: lock.clone(), secrets, inputs }));
     }
-    (Some(platform).filter(|_| mistakes.is_empty()), mistakes)
+    (mistakes.is_empty().then_some(platform), mistakes)
 }
 
 /// The instances as they would be if their modules refused no declaration. What can't be rendered is missing. An import

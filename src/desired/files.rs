@@ -58,7 +58,7 @@ fn file(draft: &InstanceDraft<'_>, spec: &FileSpec, renderer: &mut Renderer<'_>)
     });
     let template = content(draft, spec, renderer)?;
     let free = draft.module.free_config.as_ref().filter(|free| free.file == spec.path.0.value);
-    let mut entries = free.map(|_| free::of(draft.role, &draft.id.host)).unwrap_or_default();
+    let mut entries = free.map_or_default(|_| free::of(draft.role, &draft.id.host));
     if let Some(format) = free {
         free::add_defaults(&mut entries, format, renderer)?;
     }

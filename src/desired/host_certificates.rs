@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 pub(super) fn add(drafts: &mut BTreeMap<InstanceId, InstanceDraft<'_>>) {
     add_host_list(drafts, "certificates", |draft| {
         let role = draft.id.role.as_str();
-        let mut rows = draft.tls.as_ref().map(|tls| of_tls(role, &tls.declared)).unwrap_or_default();
+        let mut rows = draft.tls.as_ref().map_or_default(|tls| of_tls(role, &tls.declared));
         rows.extend(of_parameters(draft));
         rows
     });

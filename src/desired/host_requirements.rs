@@ -29,7 +29,7 @@ impl DesiredHost {
     /// The requirements of the host's supervisor. None for a host without a role.
     pub fn supervisor_requirements(&self) -> &[HostRequirement] {
         let supervisor = self.supervisor.supervisord().filter(|_| !self.idle);
-        supervisor.map(|supervisor| &supervisor.requirements[..]).unwrap_or_default()
+        supervisor.map_or_default(|supervisor| &supervisor.requirements[..])
     }
 
     /// These, and the programs that es_cluster itself runs there.

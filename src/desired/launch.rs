@@ -93,8 +93,8 @@ pub(super) fn script(
     if let Some(group) = group {
         set("declared_group", group);
     }
-    set("nofile", &limits.nofile.map(|limit| limit.to_string()).unwrap_or_default());
-    set("nproc", &limits.nproc.map(|limit| limit.to_string()).unwrap_or_default());
+    set("nofile", &limits.nofile.map_or_default(|limit| limit.to_string()));
+    set("nproc", &limits.nproc.map_or_default(|limit| limit.to_string()));
     set("memlock", if locks_memory { "unlimited" } else { "" });
     if !process.rotated_logs.is_empty() {
         set("rotated", &process.rotated_logs.iter().map(rotation_word).collect::<Vec<_>>().join(" "));

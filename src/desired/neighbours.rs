@@ -73,7 +73,7 @@ impl Neighbours {
                     SharedValue::lazy_entry(EXPORTS, move || first_of(&exporter.endpoints(&mut Diagnostics::new())))
                 }
                 exporter => {
-                    let endpoints = exporter.as_ref().map(|exporter| exporter.endpoints(mistakes)).unwrap_or_default();
+                    let endpoints = exporter.as_ref().map_or_default(|exporter| exporter.endpoints(mistakes));
                     let exports = SharedValue::new(&json!({ EXPORTS: first_of(&endpoints) }));
                     providers.add(&draft.module.name.value, &draft.role.service, endpoints);
                     if let Some(exporter) = &exporter {

@@ -36,7 +36,7 @@ impl Instance {
         let mut renderer = Renderer::new(&self.context, Some(&secrets), self.id.to_string(), &mut mistakes);
         let rendered = self.render_tool(name, tool, &mut renderer);
         rendered.filter(|_| mistakes.is_empty()).ok_or_else(|| {
-            let why = mistakes.iter().next().map(|first| first.message.as_str()).unwrap_or_default();
+            let why = mistakes.iter().next().map_or_default(|first| first.message.as_str());
             format!("the tool `{name}` of {} can't be rendered: {why}", self.id)
         })
     }

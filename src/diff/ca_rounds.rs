@@ -61,7 +61,7 @@ fn earlier_trust(
 
 /// Only a CA that every instance trusts is passed on, so a single host can't make the others trust one of its own.
 fn trusted_by_all<'f>(mut all: impl Iterator<Item = &'f TlsFiles>) -> Vec<Certificate> {
-    let mut common = all.next().map(|first| first.trusted.clone()).unwrap_or_default();
+    let mut common = all.next().map_or_default(|first| first.trusted.clone());
     for files in all {
         common.retain(|ca| files.trusted.contains(ca));
     }

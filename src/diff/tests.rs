@@ -109,7 +109,7 @@ fn a_stopped_instance_shows_its_hold_as_the_only_difference() {
     roles[0] = roles[0].clone().file("main.conf", "other\n", OnChange::Restart);
     let (changes, diffs) = differences(&roles, &before);
     assert!(matches!(changes.as_slice(), [Change::Held { .. }]), "{changes:?}");
-    assert!(diffs.is_empty());
+    assert_eq!(diffs, []);
 }
 
 #[test]

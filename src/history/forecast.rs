@@ -158,7 +158,7 @@ fn batches(step: &StepKind) -> u32 {
 fn parts(step: &Step) -> Vec<StepPart<TimedKind>> {
     let subject = match &step.kind {
         StepKind::Roll(roll) => return rolled(roll),
-        StepKind::PickNext { candidates, .. } => return candidates.first().map(rolled).unwrap_or_default(),
+        StepKind::PickNext { candidates, .. } => return candidates.first().map_or_default(rolled),
         StepKind::Render { instance, .. } | StepKind::Certify { instance, .. } => Some(instance.to_string()),
         other => other.host().map(ToString::to_string).or_else(|| other.service().map(ToString::to_string)),
     };

@@ -18,7 +18,7 @@ fn began(at: u64, step: &str, subject: &str, action: &str) -> String {
 }
 
 fn ended(at: u64, step: &str, subject: &str, action: &str, took: u64, failed: Option<&str>) -> String {
-    let failed = failed.map(|why| format!(r#","failed":"{why}""#)).unwrap_or_default();
+    let failed = failed.map_or_default(|why| format!(r#","failed":"{why}""#));
     format!(
         r#"{{"record":"end","at":{at},"step":"{step}","subject":"{subject}","action":"{action}","took":{took}{failed}}}"#
     )

@@ -87,7 +87,7 @@ fn sentence(old: &EffectiveValue<'_>, new: Option<&EffectiveValue<'_>>) -> Strin
         Some(new) => format!("becomes {} {}", new.key, shown(new)),
         None => "is left out".to_owned(),
     };
-    let help = old.help.map(|help| format!(": {help}")).unwrap_or_default();
+    let help = old.help.map_or_default(|help| format!(": {help}"));
     format!("is {}{by_default}, and {future}{help}", shown(old))
 }
 
@@ -152,7 +152,7 @@ impl<'m> ValueReader<'m> {
             return None;
         }
         let meaning = match param_line(self.module, name, &in_our_numbers(rule, text), &rule.unit) {
-            Some(line) => line.map(|(_, line)| line).unwrap_or_default(),
+            Some(line) => line.map_or_default(|(_, line)| line),
             None => text.to_owned(),
         };
         Some((format!("the parameter {name}"), meaning))

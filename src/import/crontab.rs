@@ -66,7 +66,7 @@ fn role<'m>(
     drafts: &[ImportedRole<'m>],
     hosts: &BTreeSet<HostName>,
 ) -> ImportedRole<'m> {
-    let needs = module.jobs.get(&cron.job).map(|job| &job.needs[..]).unwrap_or_default();
+    let needs = module.jobs.get(&cron.job).map_or_default(|job| &job.needs[..]);
     let is_needed = |draft: &&ImportedRole<'_>| needs.iter().any(|need| need.value == draft.module.name.value);
     let near: BTreeSet<HostName> = drafts.iter().filter(is_needed).flat_map(|draft| draft.hosts.clone()).collect();
     ImportedRole::new(

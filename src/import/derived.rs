@@ -46,7 +46,7 @@ pub(super) fn names_for(
 ) -> Value {
     let mut texts = Map::new();
     for (key, all) in settings {
-        let text = all.last().map(|setting| words(&setting.value).join(",")).unwrap_or_default();
+        let text = all.last().map_or_default(|setting| words(&setting.value).join(","));
         if !is_secret(import, key, &text) {
             let parts: Vec<String> = text.trim().split("${HOSTNAME}").map(plain).collect();
             texts.insert(key.clone(), parts.join("{host}").into());

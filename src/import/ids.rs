@@ -105,7 +105,7 @@ pub(super) fn hosts(hosts: &BTreeSet<HostName>, zones: &HostZones) -> String {
             (None, Some(number)) => format!(" number={number}{GUESSED}"),
             _ => String::new(),
         };
-        let zone = zones.get(host).map(|zone| format!(" zone={}", quoted(zone.as_str()))).unwrap_or_default();
+        let zone = zones.get(host).map_or_default(|zone| format!(" zone={}", quoted(zone.as_str())));
         // Writing to a String can't fail.
         let _ = writeln!(text, "{0} address={0}{zone}{number}", quoted(host.as_str()));
     }

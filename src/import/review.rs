@@ -97,7 +97,7 @@ impl Rendering<'_> {
         let role =
             cluster.roles.iter().find(|role| role.module.value == original.module && role.label == original.label)?;
         let instance = self.instances.iter().find(|one| one.id.role == role.id && one.id.host == original.host)?;
-        Some((instance, cluster.hosts.get(&original.host)?.address.as_str())).filter(|_| is_comparable(instance))
+        is_comparable(instance).then_some((instance, cluster.hosts.get(&original.host)?.address.as_str()))
     }
 
     /// Whether the text already tells that a key of a file was not carried over.

@@ -83,7 +83,7 @@ impl<'m> ImportedRole<'m> {
     }
 
     pub(super) fn text(&self) -> String {
-        let label = self.label.map(|label| format!(" {}", quoted(label))).unwrap_or_default();
+        let label = self.label.map_or_default(|label| format!(" {}", quoted(label)));
         let title = format!("{}{label}", self.module.name.value);
         let mut text = String::new();
         // Writing to a String can't fail.

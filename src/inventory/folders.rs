@@ -68,7 +68,7 @@ pub fn temporary_names(host: &DesiredHost, instance: &Instance) -> Vec<String> {
         FilePlace::Generation(_) => None,
     });
     let aside = |path: String| {
-        let (folder, name) = path.rsplit_once('/').map_or((".", path.as_str()), |parts| parts);
+        let (folder, name) = path.rsplit_once('/').unwrap_or((".", path.as_str()));
         format!("{folder}/.tmp-{name}")
     };
     placed.map(aside).collect()

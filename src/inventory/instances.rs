@@ -231,7 +231,7 @@ pub(super) fn instance(
     declared: Option<&Instance>,
     seen: &HostObservation,
 ) -> Result<InstanceObservation, BadAnswer> {
-    let files = declared.map(|declared| files(records, host, declared)).unwrap_or_default();
+    let files = declared.map_or_default(|declared| files(records, host, declared));
     let owed = declared.is_some_and(|declared| reload_owed(records, declared));
     let mut extracts = records.extracts.get(role).cloned().unwrap_or_default();
     extracts.retain(|path, _| files.get(path).is_some_and(|file| file.content.is_none()));

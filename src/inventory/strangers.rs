@@ -301,8 +301,7 @@ impl Strangers {
             other_user: user.filter(|(id, _)| *id != service).map(|(_, name)| name.clone()),
             versions: known
                 .and_then(|(pid, ..)| self.versions.get(&key(pid)))
-                .map(|numbers| with_renumbered(&instance.module, numbers))
-                .unwrap_or_default(),
+                .map_or_default(|numbers| with_renumbered(&instance.module, numbers)),
             taken: listeners.iter().filter(|listener| !is_known(listener)).map(|listener| listener.port).collect(),
             unit: known.and_then(|(pid, ..)| self.units.get(&key(pid)).cloned()),
             linked: self.linked.get(role).cloned(),
@@ -312,7 +311,7 @@ impl Strangers {
             } else {
                 Vec::new()
             },
-            elsewhere: file.map(|text| own_file::elsewhere(instance, text)).unwrap_or_default(),
+            elsewhere: file.map_or_default(|text| own_file::elsewhere(instance, text)),
         };
         let running = known.map(|(pid, _, kernel)| Running {
             pid,

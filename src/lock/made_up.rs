@@ -13,7 +13,7 @@ pub fn made_up_lock(cluster: &Cluster) -> Lock {
     });
     let mut lock = Lock::default();
     for (module, plugin, version) in of_roles.chain(of_cluster) {
-        let into = plugin.as_ref().map(|plugin| format!("plugins/{plugin}")).unwrap_or_default();
+        let into = plugin.as_ref().map_or_default(|plugin| format!("plugins/{plugin}"));
         let key = LockKey::new(module.clone(), plugin, version.value.clone());
         let name = key.to_string().replace(' ', "-");
         let bundle = Bundle { bundle: Digest::of(name.as_bytes()), name, size: 1, into };

@@ -115,7 +115,7 @@ fn locked_paths_cannot_leave_their_folder() {
 fn other_formats_and_hostile_texts_are_refused() {
     assert_eq!(messages("lock format=3"), ["this program can't read the format of the lock file"]);
     assert_eq!(messages("").len(), 1);
-    assert!(!messages("lock format=1\nartifact \"a").is_empty());
+    assert_ne!(messages("lock format=1\nartifact \"a"), [""; 0]);
     assert_eq!(messages(&"a {".repeat(100_000)).len(), 1);
     assert_eq!(messages(&"/*".repeat(100_000)).len(), 1);
     let twice = sample().to_kdl().replace("\"geo\" version=\"2.0.1.0\"", "\"alt\" version=\"1\"");

@@ -24,7 +24,7 @@ fn fits_format_1(key: &LockKey, locked: &Locked) -> bool {
 }
 
 fn artifact(text: &mut String, key: &LockKey, locked: &Locked) {
-    let plugin = key.plugin.as_ref().map(|plugin| format!(" plugin={}", quoted(plugin))).unwrap_or_default();
+    let plugin = key.plugin.as_ref().map_or_default(|plugin| format!(" plugin={}", quoted(plugin)));
     let (module, version) = (quoted(key.module.as_str()), quoted(key.version.as_str()));
     let processor =
         if key.processor.is_default() { String::new() } else { format!(" processor=\"{}\"", key.processor) };
@@ -56,7 +56,7 @@ fn contents(text: &mut String, contents: &Contents) {
     }
     text.push_str("    contents {\n");
     for (processor, glibc) in &contents.programs {
-        let glibc = glibc.as_ref().map(|version| format!(" glibc={}", quoted(version.as_str()))).unwrap_or_default();
+        let glibc = glibc.as_ref().map_or_default(|version| format!(" glibc={}", quoted(version.as_str())));
         _ = writeln!(text, "        programs \"{processor}\"{glibc}");
     }
     for (path, is_there) in &contents.parts {

@@ -113,12 +113,12 @@ impl Answer {
 
     /// The status with a space before it, or nothing: ` 200`.
     pub(super) fn code(&self) -> String {
-        self.status.map(|status| format!(" {status}")).unwrap_or_default()
+        self.status.map_or_default(|status| format!(" {status}"))
     }
 
     /// A short excerpt that is safe for a terminal: `200 {"status":"yellow"…`.
     pub(super) fn excerpt(&self) -> String {
-        let status = self.status.map(|status| format!("{status} ")).unwrap_or_default();
+        let status = self.status.map_or_default(|status| format!("{status} "));
         let text: &str = if self.text.is_empty() { &self.stderr } else { &self.text };
         let content: Cow<'_, str> = match (text.trim(), &self.body) {
             // In one line. A character has at most four bytes.

@@ -152,6 +152,6 @@ fn failure(error: hyper::Error) -> ProbeError {
     if error.source().is_some_and(<dyn StdError>::is::<std::io::Error>) {
         return ProbeError::Lost(Arc::new(error));
     }
-    let cause = error.source().map(|cause| format!(": {cause}")).unwrap_or_default();
+    let cause = error.source().map_or_default(|cause| format!(": {cause}"));
     ProbeError::Garbage(format!("{error}{cause}"))
 }

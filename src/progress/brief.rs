@@ -59,7 +59,7 @@ impl BriefLines {
             EventKind::StepEnded { step, .. } if self.parts.index(step).is_some() => self.step_ended(step, at),
             EventKind::Picked { step, instance, .. } => self.picked(step, std::slice::from_ref(instance), "", at),
             EventKind::Wave { step, zone, instances, .. } => {
-                let zone = zone.as_ref().map(|zone| format!(", zone {zone}")).unwrap_or_default();
+                let zone = zone.as_ref().map_or_default(|zone| format!(", zone {zone}"));
                 self.picked(step, instances, &zone, at)
             }
             EventKind::ActionEnded { action: ActionKind::Command | ActionKind::Reboot, .. } => lines::lines(event),

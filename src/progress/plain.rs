@@ -105,6 +105,6 @@ mod tests {
 
     #[test]
     fn quiet_output_has_no_lines_about_waits() {
-        assert!(PlainLines::new(true, None).lines(&waiting(0, "refused")).is_empty());
+        assert_eq!(PlainLines::new(true, None).lines(&waiting(0, "refused")), [""; 0]);
     }
 }

@@ -162,7 +162,7 @@ impl<T: Transport> RemoteHost<T> {
 fn last_words(output: &Output) -> String {
     let errors = String::from_utf8_lossy(&output.stderr);
     let last = errors.lines().rev().find(|line| !line.trim().is_empty()).filter(|_| output.status != Some(0));
-    last.map(|line| format!(" (its shell says: {})", printable(line, MESSAGE))).unwrap_or_default()
+    last.map_or_default(|line| format!(" (its shell says: {})", printable(line, MESSAGE)))
 }
 
 /// A script that calls functions of `change.sh` and others below a prefix. `sent` is the length of its input in bytes.

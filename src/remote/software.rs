@@ -51,7 +51,7 @@ impl<T: Transport> RemoteHost<T> {
         let of_roles = instances.iter().filter_map(|instance| instance.run_as.as_ref()).map(ToString::to_string);
         let with_log_group = host.user.iter().zip(&host.log_group).map(|(user, group)| format!("{user}:{group}"));
         for account in host.user.iter().cloned().chain(with_log_group).chain(of_roles) {
-            let uid = preferred_uid(host, &account).map(|uid| uid.to_string()).unwrap_or_default();
+            let uid = preferred_uid(host, &account).map_or_default(|uid| uid.to_string());
             calls.add("add_user", [account.as_str(), uid.as_str()]);
         }
         for instance in instances {

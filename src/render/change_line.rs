@@ -148,7 +148,7 @@ pub(super) fn change_line<'a>(change: &Change, diffs: &Diffs<'a>) -> ChangeLine<
         }
         Change::OldUnit { unit, path, .. } => line('~', &format!("{unit} is stopped and masked ({path})")),
         Change::Stranger { pid, data, .. } => {
-            let data = data.as_ref().map(|data| format!("; its data stays in {data}")).unwrap_or_default();
+            let data = data.as_ref().map_or_default(|data| format!("; its data stays in {data}"));
             line(
                 '~',
                 &format!(

@@ -148,11 +148,8 @@ fn hosts(old: &Platform, new: &Platform) -> Vec<HostDifference> {
             let transport = |host: &DesiredHost| Some(format!("{:?}", host.transport).to_lowercase());
             differ(&mut differs, "transport", transport(before), transport(after));
             let kind = |host: &DesiredHost| {
-                let version = host
-                    .supervisor
-                    .supervisord()
-                    .map(|supervisord| format!(" {}", supervisord.version))
-                    .unwrap_or_default();
+                let version =
+                    host.supervisor.supervisord().map_or_default(|supervisord| format!(" {}", supervisord.version));
                 Some(format!("{:?}", host.supervisor.kind()).to_lowercase() + &version)
             };
             differ(&mut differs, "supervisor", kind(before), kind(after));

@@ -26,7 +26,7 @@ pub(super) fn sentences<'a>(deletions: impl IntoIterator<Item = &'a Deletion>) -
     }
     let sentence = |((what, amount), instances): (&(&str, Option<&str>), &Vec<&InstanceId>)| {
         let subject = if instances.is_empty() { "this".to_owned() } else { fold::instances(instances.iter().copied()) };
-        let amount = amount.map(|amount| format!(": {}", printable(amount, LONGEST))).unwrap_or_default();
+        let amount = amount.map_or_default(|amount| format!(": {}", printable(amount, LONGEST)));
         format!("{subject} deletes {}{amount}", printable(what, LONGEST))
     };
     let more = alike.len().saturating_sub(SHOWN);

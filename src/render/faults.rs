@@ -50,7 +50,7 @@ impl FaultStatus {
     /// Its lines below the verdict of its service.
     pub(super) fn text(&self, style: Style) -> String {
         let name = style.paint(if self.healthy { Tone::Changed } else { Tone::Bad }, &self.fault);
-        let help = self.help.as_ref().map(|help| format!("    help: {help}\n")).unwrap_or_default();
+        let help = self.help.as_ref().map_or_default(|help| format!("    help: {help}\n"));
         format!("  {name}: {}\n{help}", self.says)
     }
 }

@@ -61,7 +61,7 @@ impl HeartbeatStatus {
     pub(super) fn brief(&self, style: Style, is_explained: impl Fn(&HostName, &str) -> bool) -> String {
         let verdict = style.paint(if self.healthy { Tone::Added } else { Tone::Bad }, &self.verdict);
         let delay = self.hosts.iter().filter_map(|one| one.delay).max();
-        let delay = delay.map(|delay| format!(", delay up to {}", delay_words(delay))).unwrap_or_default();
+        let delay = delay.map_or_default(|delay| format!(", delay up to {}", delay_words(delay)));
         let mut text = format!("{}: {verdict}{delay}\n", style.paint(Tone::Strong, "heartbeats"));
         let missing = self.hosts.iter().filter(|one| one.missing > 0);
         if missing.clone().next().is_some() {

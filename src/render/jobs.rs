@@ -129,7 +129,7 @@ impl JobList {
         let mut text = String::new();
         for job in &self.jobs {
             let tone = if job.healthy { Tone::Added } else { Tone::Bad };
-            let next = job.next.as_ref().map(|next| format!("; next {next}")).unwrap_or_default();
+            let next = job.next.as_ref().map_or_default(|next| format!("; next {next}"));
             let (name, verdict) = (style.paint(Tone::Strong, &job.job), style.paint(tone, &job.verdict));
             _ = writeln!(text, "{name}: {verdict}{next}");
             for run in job.runs.iter().filter(|_| whole) {

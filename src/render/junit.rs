@@ -122,7 +122,7 @@ fn gates(plan: &Plan) -> Vec<Case> {
                 GateKind::Healthy => "healthy",
                 GateKind::Converged => "in its final state",
             };
-            let phase = step.phase.as_ref().map(|phase| format!(" ({phase})")).unwrap_or_default();
+            let phase = step.phase.as_ref().map_or_default(|phase| format!(" ({phase})"));
             add(format!("{service} is {what}{phase}"), *within);
         }
         if let StepKind::Before { service, rules, within, .. } = &step.kind {
@@ -132,7 +132,7 @@ fn gates(plan: &Plan) -> Vec<Case> {
         }
         for (what, within) in awaited(step) {
             let names: BTreeSet<&InstanceId> = step.kind.rolls().iter().map(|roll| &roll.instance).collect();
-            let phase = step.phase.as_ref().map(|phase| format!(" ({phase})")).unwrap_or_default();
+            let phase = step.phase.as_ref().map_or_default(|phase| format!(" ({phase})"));
             add(format!("{} {what}{phase}", fold::instances(names)), within);
         }
     }

@@ -40,10 +40,7 @@ fn utf8(format: FileFormat, bytes: &[u8]) -> Result<String, String> {
 
 fn utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, String> {
     let wrong = || "it has a UTF-16 mark but is not valid UTF-16: save it as UTF-8".to_owned();
-    let pairs = bytes.chunks_exact(2);
-    if !pairs.remainder().is_empty() {
-        return Err(wrong());
-    }
-    let units: Vec<u16> = pairs.map(|pair| unit([pair[0], pair[1]])).collect();
+    let (pairs, []) = bytes.as_chunks() else { return Err(wrong()) };
+    let units: Vec<u16> = pairs.iter().copied().map(unit).collect();
     String::from_utf16(&units).map_err(|_| wrong())
 }

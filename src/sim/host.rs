@@ -148,7 +148,7 @@ impl Host for SimHost {
         self.cluster.alive().await;
         self.reachable()?;
         let world = self.cluster.world();
-        let history = world.hosts.get(&self.name).map(|machine| machine.history.clone()).unwrap_or_default();
+        let history = world.hosts.get(&self.name).map_or_default(|machine| machine.history.clone());
         let (most, whole) = match wanted {
             WantedJournals::Ends(most) => (*most, false),
             WantedJournals::Newest(most) => (*most, true),

@@ -236,7 +236,7 @@ impl SimMachine {
         let starts_at_boot = self.boot.is_some();
         let had_supervisor = self.supervisor.take().is_some();
         // The script starts the supervisor that was declared when it was written.
-        self.supervisor = Some(supervisor).filter(|_| starts_at_boot && had_supervisor);
+        self.supervisor = (starts_at_boot && had_supervisor).then_some(supervisor);
         for (instance, pid) in self.instances.values_mut().zip(pids) {
             instance.die();
             instance.start_old_unit(*pid);

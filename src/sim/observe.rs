@@ -87,7 +87,7 @@ fn init(machine: &SimMachine) -> InitObservation {
 
 fn look(machine: &SimMachine, simulated: &SimInstance, declared: Option<&Instance>) -> InstanceObservation {
     let current = simulated.current.and_then(|current| simulated.generation(&current));
-    let texts = current.map(|generation| generation.files.clone()).unwrap_or_default();
+    let texts = current.map_or_default(|generation| generation.files.clone());
     let files = texts.iter().chain(&simulated.placed).map(|(path, file)| (path.clone(), seen(path, file, declared)));
     let files: BTreeMap<String, FileObservation> = files.collect();
     let extract = |(path, (_, _, text)): (&String, &(Digest, u32, String))| {
@@ -131,7 +131,7 @@ fn look(machine: &SimMachine, simulated: &SimInstance, declared: Option<&Instanc
         held: simulated.held.clone(),
         has_data: simulated.has_data,
         found: BTreeSet::new(),
-        software: current.map(|generation| generation.software.clone()).unwrap_or_default(),
+        software: current.map_or_default(|generation| generation.software.clone()),
         applied: BTreeMap::new(),
         tls: simulated.observed_tls(),
         on_trial: simulated.current.is_some()

@@ -131,7 +131,7 @@ impl SimHost {
     }
 
     pub(super) fn requests_of(&self, instance: &Instance) -> SigningRequests {
-        self.cluster.world().simulated(&instance.id).map(|simulated| simulated.tls.requests.clone()).unwrap_or_default()
+        self.cluster.world().simulated(&instance.id).map_or_default(|simulated| simulated.tls.requests.clone())
     }
 }
 

@@ -81,7 +81,7 @@ fn files_of_a_folder_import_no_circle() {
         let below = |path: &ModulePath| path.starts_with(folder) && path.len() > folder.len();
         let files: BTreeSet<&str> =
             sources.keys().filter(|path| below(path)).map(|path| path[folder.len()].as_str()).collect();
-        let passed_on = sources.get(folder).map(|code| passed_on(code, &files)).unwrap_or_default();
+        let passed_on = sources.get(folder).map_or_default(|code| passed_on(code, &files));
         let mut imports: DiGraph<&str, ()> = DiGraph::new();
         let nodes: BTreeMap<&str, NodeIndex> = files.iter().map(|file| (*file, imports.add_node(file))).collect();
         for (module, code) in sources.iter().filter(|(path, _)| below(path)) {

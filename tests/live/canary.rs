@@ -297,7 +297,7 @@ fn bad_plans(lab: &Lab) {
     fs::write(&file, format!("{text}# by hand\n")).expect("a file");
     let stale = lab.esapply(&["plan.json"]).expect(5);
     assert!(stale.text().contains("node2: conf/redis/current/redis.conf was changed"), "{}", stale.text());
-    assert!(restarted(lab, &before).is_empty());
+    assert_eq!(restarted(lab, &before), [] as [usize; 0]);
     // A plan for another host is still valid. The output of the run has its digest.
     let only = lab.esplan(&["--only", "redis@node1", "--out", "first.json"]).expect(0);
     let digest = only.stdout.lines().find(|line| line.starts_with("plan sha256:")).expect("a digest").to_owned();

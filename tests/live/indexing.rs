@@ -168,7 +168,7 @@ fn a_refused_message_is_named_and_set_aside(log: &IndexedLog) {
     assert!(again.stdout.contains("nothing is left to do"), "{}", again.text());
     assert_eq!(indexers(), before);
 
-    assert!(log.indices_with(&json!({"term": {"fields": "case=refused"}})).is_empty());
+    assert_eq!(log.indices_with(&json!({"term": {"fields": "case=refused"}})), [""; 0]);
     ignore_malformed(true);
     log.lab.edit(LAST_ROLE, SECOND_INDEXER);
     log.lab.esapply(&[]).expect(0);

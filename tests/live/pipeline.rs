@@ -176,7 +176,7 @@ impl<'a> Runner<'a> {
         let page = self.read("plan.html");
         assert!(page.starts_with("<!doctype html>") && page.contains("redis@node"), "{page}");
         let plan = Plan::from_json(&self.read("plan.json")).expect("a plan");
-        assert!(!plan.steps.is_empty());
+        assert_ne!(plan.steps, [] as [es_cluster::plan::Step; 0]);
     }
 
     /// Checks the events of an apply that succeeded.

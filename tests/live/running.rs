@@ -88,7 +88,7 @@ pub fn search(lab: &Lab, index: &str, body: &serde_json::Value) -> serde_json::V
     let path = |what: &str| format!("/{index}/{what}?ignore_unavailable=true");
     let _ = look::http("POST", &lab.address(1), 9200, &path("_refresh"), None);
     let found = look::http("POST", &lab.address(1), 9200, &path("_search"), Some(&body.to_string()));
-    let found = found.filter(|(status, _)| *status == 200).map(|(_, body)| body).unwrap_or_default();
+    let found = found.filter(|(status, _)| *status == 200).map_or_default(|(_, body)| body);
     serde_json::from_str(&found).unwrap_or_default()
 }
 

@@ -55,7 +55,7 @@ fn produce(lab: &Lab, message: &str) {
 fn found(lab: &Lab, index: &str) -> u64 {
     let _ = http("POST", &lab.address(1), 9200, &format!("/{index}/_refresh"), None);
     let body = http("GET", &lab.address(1), 9200, &format!("/{index}/_count"), None);
-    let body = body.filter(|(status, _)| *status == 200).map(|(_, body)| body).unwrap_or_default();
+    let body = body.filter(|(status, _)| *status == 200).map_or_default(|(_, body)| body);
     serde_json::from_str::<serde_json::Value>(&body).ok().and_then(|body| body["count"].as_u64()).unwrap_or(0)
 }
 

@@ -27,7 +27,7 @@ const COMMON: &str = r#"
 "#;
 
 fn send(lab: &Lab, method: &str, path: &str, body: &Value) {
-    let body = Some(body.to_string()).filter(|_| !body.is_null());
+    let body = (!body.is_null()).then(|| body.to_string());
     let answer = look::http(method, &lab.address(1), 9200, path, body.as_deref());
     assert!(answer.as_ref().is_some_and(|(status, _)| *status < 300), "{method} {path}: {answer:?}");
 }

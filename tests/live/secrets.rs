@@ -139,7 +139,7 @@ fn a_secret_is_in_the_files_that_need_it_and_nowhere_else() {
     for value in [FIRST, SECOND] {
         assert!(said.iter().all(|text| !text.contains(value)), "{said:#?}");
         let sum = es_cluster::model::Digest::of(value.as_bytes()).to_string();
-        assert!(places(&lab, &sum).is_empty());
+        assert_eq!(places(&lab, &sum), [] as [PathBuf; 0]);
         for path in places(&lab, value) {
             let file = path.strip_prefix(&lab.hosts).expect("nowhere on the controller").display().to_string();
             // The service may print the value into its own log.
@@ -152,7 +152,7 @@ fn a_secret_is_in_the_files_that_need_it_and_nowhere_else() {
         }
     }
     let system = Command::new("journalctl").args(["--no-pager", "--since", "-10min"]).output();
-    let system = system.map(|output| output.stdout).unwrap_or_default();
+    let system = system.map_or_default(|output| output.stdout);
     assert!(!holds(&system, FIRST) && !holds(&system, SECOND), "the system's journal");
 }
 

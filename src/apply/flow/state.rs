@@ -56,7 +56,7 @@ pub(super) struct SentHeartbeats {
 impl FlowState {
     /// The hosts whose heartbeats did not arrive before the first change.
     pub(super) fn broken_before(&self) -> BTreeSet<HostName> {
-        self.before.as_ref().map(|before| before.broken.clone()).unwrap_or_default()
+        self.before.as_ref().map_or_default(|before| before.broken.clone())
     }
 
     /// Whether only a part of the heartbeats arrived before the first change.

@@ -61,7 +61,7 @@ impl MaintainedHost<'_> {
     pub(super) async fn reach(&self, stage: MaintenanceStage) -> Result<(), Halt> {
         let (claim, plan) = (&self.maintenance.run.options.claim, self.maintenance.plan);
         let (by, since) = plan.continued.as_ref().map_or((&claim.who, &claim.since), |begun| (&begun.by, &begun.since));
-        let words = plan.request.work.as_ref().map(MaintenanceWork::words).unwrap_or_default();
+        let words = plan.request.work.as_ref().map_or_default(MaintenanceWork::words);
         let (number, by, since) = (plan.number, by.clone(), since.clone());
         let record = Some(MaintenanceRecord { number, words, by, since, stage: stage.clone() });
         let run = self.maintenance.run;

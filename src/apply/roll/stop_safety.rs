@@ -114,7 +114,7 @@ impl InstanceRoll<'_> {
     }
 
     pub(super) async fn may_go_back(&self) -> Result<(), StepError> {
-        let wave = self.wave.map(WaveMembers::ids).unwrap_or_default();
+        let wave = self.wave.map_or_default(WaveMembers::ids);
         let judged = self.judge(Some(&self.roll.members)).judge_rollback(&self.instance, &wave).await;
         judged.map_err(|why| StepError::new(Cause::Unsafe, format!("the service still needs it: {why}")))
     }

@@ -233,7 +233,7 @@ impl<'a> Run<'a> {
 
     /// The instances that the file places on a host.
     pub(crate) fn instances_on(&self, host: &HostName) -> Vec<Arc<Instance>> {
-        self.hosts.get(host).map(|host| host.instances.clone()).unwrap_or_default()
+        self.hosts.get(host).map_or_default(|host| host.instances.clone())
     }
 
     /// The declared and removed roles of a host.

@@ -217,7 +217,7 @@ impl Run<'_> {
             // An answer that holds gets its second check, also after the limit.
             if !has_held {
                 if watch.is_due(now) {
-                    let reading = self.read_work(&wait.work, left.map(|left| *left).unwrap_or_default());
+                    let reading = self.read_work(&wait.work, left.map_or_default(|left| *left));
                     watch.see(self.unless_interrupted(wait.ends, reading).await?, now, Instant::now());
                 }
                 // A single missing answer ends no wait, however long it took. An answer that holds between two

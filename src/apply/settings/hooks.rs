@@ -22,7 +22,7 @@ impl UndoLog<'_> {
         instances: &[Arc<Instance>],
         when: HookTime,
     ) -> Result<(), StepError> {
-        let hooks = instances.first().map(|first| when.hooks_of(&first.module)).unwrap_or_default();
+        let hooks = instances.first().map_or_default(|first| when.hooks_of(&first.module));
         for (index, hook) in hooks.iter().enumerate() {
             match hook {
                 Hook::Set { setting, to, when } => {

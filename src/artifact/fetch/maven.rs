@@ -194,7 +194,7 @@ fn plugin(goal: &str, configuration: &str) -> String {
 
 impl Coordinate {
     fn xml(&self) -> String {
-        let classifier = self.classifier.as_ref().map(|c| format!("<classifier>{c}</classifier>")).unwrap_or_default();
+        let classifier = self.classifier.as_ref().map_or_default(|c| format!("<classifier>{c}</classifier>"));
         format!(
             "<groupId>{}</groupId><artifactId>{}</artifactId><version>{}</version><type>{}</type>{classifier}",
             self.group, self.name, self.version, self.extension
@@ -202,7 +202,7 @@ impl Coordinate {
     }
 
     fn file_name(&self) -> String {
-        let classifier = self.classifier.as_ref().map(|c| format!("-{c}")).unwrap_or_default();
+        let classifier = self.classifier.as_ref().map_or_default(|c| format!("-{c}"));
         format!("{}-{}{classifier}.{}", self.name, self.version, self.extension)
     }
 

@@ -15,7 +15,7 @@ pub(super) fn list(common: &CommonFlags) -> Result<String, CliError> {
     let needs_file = declared.values().any(sealed_file::is_needed_by);
     let stored =
         if needs_file { Some(StoredSecrets::read_existing(&common.file)?) } else { StoredSecrets::read(&common.file)? };
-    let sealed = stored.as_ref().map(|stored| stored.file.index.secrets.clone()).unwrap_or_default();
+    let sealed = stored.as_ref().map_or_default(|stored| stored.file.index.secrets.clone());
     let mut rows = BTreeMap::new();
     for name in sealed.keys() {
         rows.insert(name, "sealed, and not declared".to_owned());

@@ -84,7 +84,7 @@ fn answer() -> Child<CaseAnswer, CaseScope> {
         headers = child("headers", literals("NAME").about("Its value.")).or_empty(),
         => {
             let twice = own.as_ref().zip(file.as_ref()).map(|(own, file)| (own.span, file.span));
-            let text = own.or(file).map(|text| text.value).unwrap_or_default();
+            let text = own.or(file).map_or_default(|text| text.value);
             (AnswerContent::Text { to, status, headers, text }, twice)
         }
     };

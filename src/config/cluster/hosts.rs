@@ -257,7 +257,7 @@ impl HostNode {
             name: Spanned::new(host, self.name.span),
             address: Spanned::new(address, self.address.span),
             transport: self.transport,
-            ssh: self.ssh.as_ref().map(|ssh| ssh.value.clone()).unwrap_or_default(),
+            ssh: self.ssh.as_ref().map_or_default(|ssh| ssh.value.clone()),
             prefix: self.prefix.as_ref().map(|prefix| prefix.value.clone()).or(sandbox),
             processor: self.processor.unwrap_or(cluster.processor),
             zone: self.zone.clone(),

@@ -103,7 +103,7 @@ pub(crate) fn read_cluster(
     let mut authorities = authorities_section().read(top, &())?;
     let defaults = HostDefaults {
         name: head.as_ref().map_or("cluster", |head| head.name.as_str()),
-        processor: head.as_ref().map(|head| head.processor).unwrap_or_default(),
+        processor: head.as_ref().map_or_default(|head| head.processor),
     };
     let mut hosts = Hosts::new(hosts_section().read(top, &())?, defaults, cx);
     // A misspelt section may declare the names that are missing.

@@ -101,7 +101,7 @@ impl RoleHead {
             node.cx
                 .report(diag.label("hosts that es_cluster manages").help("declare two roles, with different labels"));
         }
-        let hosts = on.map(|on| select(&on, hosts, node.cx)).unwrap_or_default();
+        let hosts = on.map_or_default(|on| select(&on, hosts, node.cx));
         let module = known_module(&Spanned::new(node.name().to_owned(), node.name_span()), modules, node.cx)?;
         let kept_name = continued::name_on_hosts(&module, versions);
         let with = |suffix: &Option<String>| match suffix {

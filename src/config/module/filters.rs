@@ -196,9 +196,9 @@ mod tests {
 
     #[test]
     fn existing_filters_and_plain_text_are_not_reported() {
-        assert!(names("a | default('x | y') | tojson is defined and b is not none", false).is_empty());
-        assert!(names("a | b is c {{ heap | mib }} {% for x in y | sort %}", true).is_empty());
-        assert!(names("a is version_below('1') or b == 'is odd | x'", false).is_empty());
+        assert_eq!(names("a | default('x | y') | tojson is defined and b is not none", false), [""; 0]);
+        assert_eq!(names("a | b is c {{ heap | mib }} {% for x in y | sort %}", true), [""; 0]);
+        assert_eq!(names("a is version_below('1') or b == 'is odd | x'", false), [""; 0]);
     }
 
     #[test]

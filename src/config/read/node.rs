@@ -177,7 +177,7 @@ impl<'a> Node<'a> {
 
     /// The node's text in the file.
     pub(crate) fn text(&self) -> String {
-        self.kdl.map(ToString::to_string).unwrap_or_default().trim().trim_end_matches(';').trim_end().to_owned()
+        self.kdl.map_or_default(ToString::to_string).trim().trim_end_matches(';').trim_end().to_owned()
     }
 
     fn entries(&self) -> &'a [KdlEntry] {

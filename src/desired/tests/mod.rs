@@ -108,7 +108,7 @@ impl TestFiles {
 }
 
 fn locked(key: &LockKey) -> Locked {
-    let into = key.plugin.as_ref().map(|plugin| format!("plugins/{plugin}")).unwrap_or_default();
+    let into = key.plugin.as_ref().map_or_default(|plugin| format!("plugins/{plugin}"));
     let name = key.to_string().replace(' ', "-");
     let bundle = Bundle { bundle: Digest::of(name.as_bytes()), name: name.clone(), size: 1, into };
     Locked { source: format!("file {name}"), bundle: Some(bundle), ..Locked::default() }

@@ -84,5 +84,5 @@ fn plan_round(
     safety: &mut Safety,
     notes: &mut Vec<Note>,
 ) -> BTreeSet<ServiceName> {
-    round::plan(known, safety, notes).map(|steps| all_rounds.add(known, steps)).unwrap_or_default()
+    round::plan(known, safety, notes).map_or_default(|steps| all_rounds.add(known, steps))
 }

@@ -190,7 +190,7 @@ impl<'a> ChangedService<'_, 'a> {
 
 fn context(facts: &Facts<'_>, names: &Value) -> Context {
     let about = facts.observed.and_then(|observed| About::parse(observed.about.as_deref()?));
-    let ran_with = about.map(|about| about.names).unwrap_or_default();
+    let ran_with = about.map_or_default(|about| about.names);
     let own = json!({ "ran_with": ran_with, "written": facts.declared.written() });
     facts.declared.context.with(names).with(&own).and(&facts.current_files().names)
 }

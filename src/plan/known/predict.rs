@@ -64,7 +64,7 @@ pub(in crate::plan) fn after(
 pub fn running_instance(host: &DesiredHost, instance: &Instance, before: InstanceObservation) -> InstanceObservation {
     let file = |file: &crate::desired::DesiredFile| {
         let (FilePlace::Generation(path) | FilePlace::Absolute(path)) = &file.place;
-        let content = Some(file.content.to_string()).filter(|_| !file.secret);
+        let content = (!file.secret).then(|| file.content.to_string());
         (path.clone(), FileObservation { sha256: file.sha256, mode: file.mode, content })
     };
     let extract = |file: &crate::desired::DesiredFile| {

@@ -71,7 +71,7 @@ impl ServiceBeforeRun<'_> {
             _ => return,
         };
         if !rule.needs_waiver || !self.stops {
-            let help = rule.help.as_ref().map(|help| format!("; {help}")).unwrap_or_default();
+            let help = rule.help.as_ref().map_or_default(|help| format!("; {help}"));
             safety.warn(name.as_str(), message + &help);
         } else if self.is_fully_up || self.is_waived(&name) {
             let help = rule.help.as_deref().unwrap_or("correct this before an instance is stopped");

@@ -149,7 +149,7 @@ impl JudgedChange<'_> {
         let found = |find: &Find| (find.name.as_str().replace(['-', '.'], "_"), Value::Bool(is_found(&find.name)));
         let found: Map<String, Value> = self.instance.module.upgrade.finds.iter().map(found).collect();
         let about = self.observed.and_then(|observed| About::parse(observed.about.as_deref()?));
-        let ran_with = about.map(|about| about.names).unwrap_or_default();
+        let ran_with = about.map_or_default(|about| about.names);
         let names = json!({
             "from": self.from.as_str(), "to": self.to.as_str(), "found": found, "ran_with": ran_with,
             "leaving": self.members.leaving, "running": self.members.running,

@@ -43,7 +43,7 @@ pub(in crate::plan) fn add(
 
 /// The instances for which a service makes accounts.
 pub(in crate::plan) fn clients<'k, 'a>(known: &'k Known<'a>, service: &DesiredService) -> Vec<&'k Facts<'a>> {
-    let roles = known.of_service(service).next().map(|member| member.declared.roles_with_logins()).unwrap_or_default();
+    let roles = known.of_service(service).next().map_or_default(|member| member.declared.roles_with_logins());
     if roles.is_empty() {
         return Vec::new();
     }

@@ -65,7 +65,7 @@ pub(in crate::plan) fn refuse_protected(known: &Known<'_>, safety: &mut Safety) 
         let owner = found.instance.as_ref().map_or_else(|| found.service.to_string(), ToString::to_string);
         let message = format!("{owner}: {}: {}", found.sentence(), protection.says);
         let first_instance = || known.input.platform.services.get(&found.service)?.instances.first();
-        let role = found.instance.as_ref().or_else(first_instance).map(|id| id.role.to_string()).unwrap_or_default();
+        let role = found.instance.as_ref().or_else(first_instance).map_or_default(|id| id.role.to_string());
         let help = format!(
             "declare the value that is in effect, or keep it for a while: accept \"{role}\" \"{}\" until=\"DAY\" reason=\"…\"",
             found.key

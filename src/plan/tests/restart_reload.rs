@@ -54,5 +54,5 @@ fn a_reload_is_refused_for_instances_without_a_reload_signal() {
     }
     let (plan, _) = made(&platform, &before, &asking(Request::Reload, &["view"]));
     assert_eq!(names(&plan), ["no-reload"]);
-    assert!(plan.steps.is_empty());
+    assert_eq!(plan.steps, []);
 }

@@ -310,7 +310,7 @@ mod tests {
         let running = [(id(0), Reassignment { target: vec![1, 4], adding: vec![4] })].into();
         let survey = survey(&[&[1, 4, 2]], &running);
         assert_eq!(survey.doomed().collect::<Vec<_>>(), [&id(0)]);
-        assert!(survey.plan().batch(&survey.partitions).is_empty());
+        assert_eq!(survey.plan().batch(&survey.partitions).len(), 0);
     }
 
     #[test]

@@ -119,7 +119,7 @@ impl DeclaredTopics {
                     if *is < should {
                         differences.push(TopicDifference::FewPartitions { topic: name, is: *is, should });
                     }
-                    let changes = settings.get(name).map(|own| topic.changed_settings(own)).unwrap_or_default();
+                    let changes = settings.get(name).map_or_default(|own| topic.changed_settings(own));
                     if !changes.is_empty() {
                         let own = |setting: &String| settings.get(name)?.get(setting)?.of_topic();
                         let present =

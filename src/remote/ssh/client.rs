@@ -133,6 +133,7 @@ fn revoked(key: &str, place: &KeyPlace) -> String {
     format!("{key} is revoked ({place}); help: give the host a new key")
 }
 
+#[expect(clippy::unused_async_trait_impl, reason = "russh declares these functions as async")]
 impl Handler for HostKeyJudge {
     type Error = russh::Error;
 

@@ -65,7 +65,7 @@ struct ConnectionState {
 impl HostConnection {
     /// Lines for a list of known hosts, with the keys of this host and its jump hosts.
     pub(super) fn key_lines(&self) -> Vec<String> {
-        let mut lines = self.via.as_ref().map(|via| via.key_lines()).unwrap_or_default();
+        let mut lines = self.via.as_ref().map_or_default(|via| via.key_lines());
         lines.extend(self.known.lines_for(&self.settings.trust.names));
         lines
     }

@@ -196,7 +196,7 @@ impl Offer {
     }
 
     fn of_file(path: PathBuf, key: KeyFile) -> Self {
-        let kind = key.public().map(short).unwrap_or_default();
+        let kind = key.public().map_or_default(short);
         let shown = key.public().cloned().map_or(ShownKey::Hidden, ShownKey::Key);
         Self { name: format!("{} {kind}", path.display()), private: PrivateHalf::File { path, key }, shown }
     }

@@ -220,7 +220,7 @@ impl KnownHosts {
 
     /// Lines about the name without the port, for a host at another port than 22.
     fn about_without_port(&self, names: &Names) -> Vec<&KeyLine> {
-        names.without_port.as_deref().map(|name| self.about(name)).unwrap_or_default()
+        names.without_port.as_deref().map_or_default(|name| self.about(name))
     }
 
     /// The kinds of keys to ask a host for: those of its listed keys, so that it shows a key that we can verify. All
@@ -346,12 +346,12 @@ fn append(file: &Path, line: &str) -> std::io::Result<()> {
         std::fs::DirBuilder::new().recursive(true).mode(0o700).create(folder)?;
     }
     let mut open = std::fs::OpenOptions::new().read(true).append(true).create(true).mode(0o600).open(file)?;
-    let mut last = [b'\n'];
+    let mut last = *b"\n";
     // A device has no end to look at.
     if open.metadata()?.len() > 0 && open.seek(SeekFrom::End(-1)).is_ok() {
         open.read_exact(&mut last)?;
     }
-    let whole = if last == [b'\n'] { line.to_owned() } else { format!("\n{line}") };
+    let whole = if last == *b"\n" { line.to_owned() } else { format!("\n{line}") };
     open.write_all(whole.as_bytes())?;
     open.sync_data()
 }

@@ -160,7 +160,7 @@ impl Resolver {
                 alias: configured.host_key_alias.as_deref().unwrap_or(name),
                 port,
                 user: &user,
-                jump: jumps.last().map(|hop| hop.host.as_str()).unwrap_or_default(),
+                jump: jumps.last().map_or_default(|hop| hop.host.as_str()),
             },
         };
         let alive_max = match (configured.alive_count_max, configured.alive_interval) {

@@ -75,7 +75,7 @@ fn belong_together(one: &StepGroup<'_>, next: &StepGroup<'_>) -> bool {
 
 fn brief_step(groups: &[StepGroup<'_>], shown: &ShownPlan<'_>) -> Option<BriefStep> {
     let first = groups.first()?;
-    let phase = first.phase.map(|phase| format!(" ({phase})")).unwrap_or_default();
+    let phase = first.phase.map_or_default(|phase| format!(" ({phase})"));
     if let Some(verb) = usual_verb(first) {
         let instances: BTreeSet<&InstanceId> = groups.iter().flat_map(|group| &group.instances).copied().collect();
         let is_helper = |id: &InstanceId| shown.platform.helper_roles.contains(&id.role);

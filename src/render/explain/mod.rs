@@ -79,7 +79,7 @@ fn connection(page: &mut ExplainPage, module: &Module) {
     }
     if let Some(auth) = &connection.auth {
         let login = if auth.user.is_some() { "a user with the secret of" } else { "the token in" };
-        let fallback = auth.fallback.as_ref().map(|param| format!(" or else `{param}`")).unwrap_or_default();
+        let fallback = auth.fallback.as_ref().map_or_default(|param| format!(" or else `{param}`"));
         page.line(2, &format!("as {login} `{}`{fallback}{}", auth.secret, page.when_some(auth.when.as_ref())));
     }
     for login in &connection.logins {

@@ -119,7 +119,7 @@ fn ordered(slots: &[Slot]) -> Vec<Vec<usize>> {
         for layer in &mut layers {
             layer.sort_by_key(|slot| {
                 let beside: Vec<usize> = if sweep % 2 == 0 {
-                    slots.get(*slot).map(|slot| slot.above.clone()).unwrap_or_default()
+                    slots.get(*slot).map_or_default(|slot| slot.above.clone())
                 } else {
                     below(*slot).collect()
                 };

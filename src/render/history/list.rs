@@ -57,7 +57,7 @@ fn paragraph(run: &PastRun, style: Style, width: usize) -> String {
         None => Tone::Changed,
     };
     let plain = ended(run);
-    let rest = done(run).map(|done| format!(", {done}")).unwrap_or_default();
+    let rest = done(run).map_or_default(|done| format!(", {done}"));
     let rest = format!("{rest} on {}", fold::hosts(&run.hosts));
     let head = format!("{}  {plain}", run.run);
     let mut text = format!("{}  {}", style.paint(Tone::Strong, &run.run), style.paint(tone, &plain));

@@ -161,7 +161,7 @@ fn service_status(platform: &Platform, service: &DesiredService, inventory: &Inv
     instances.sort_by(|a, b| a.instance.cmp(&b.instance));
     let serving = instances.iter().filter(|instance| instance.healthy).count();
     let observed = inventory.services.get(&service.name);
-    let faults = observed.map(|observed| fault_statuses(&service.module, observed)).unwrap_or_default();
+    let faults = observed.map_or_default(|observed| fault_statuses(&service.module, observed));
     let serious: Vec<String> = faults.iter().filter(|fault| !fault.healthy).map(|fault| fault.fault.clone()).collect();
     let certificates = certificates::statuses(platform, service, inventory);
     let (healthy, verdict) = match observed.and_then(|observed| observed.healthy.as_ref()) {

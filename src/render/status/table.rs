@@ -62,7 +62,7 @@ impl ServiceStatus {
     pub(super) fn drift_lines(&self, style: Style) -> String {
         let mut text = String::new();
         for found in &self.overridden {
-            let owner = found.instance.as_ref().map(|id| format!(" on {id}")).unwrap_or_default();
+            let owner = found.instance.as_ref().map_or_default(|id| format!(" on {id}"));
             _ = writeln!(text, "  {}: {}", style.paint(Tone::Changed, &format!("drift{owner}")), override_line(found));
         }
         text

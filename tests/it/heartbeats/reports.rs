@@ -255,7 +255,7 @@ fn status_shows_the_delay_and_the_missing_heartbeats_of_each_host_and_writes_not
         settle(&cluster).await;
         cluster.take_trace();
         let broken = status(&cluster).await;
-        assert!(cluster.take_trace().is_empty());
+        assert_eq!(cluster.take_trace(), []);
         let hosts = &broken.heartbeats.as_ref().expect("a flow").hosts;
         let states: Vec<_> = hosts.iter().map(|one| one.state).collect();
         assert_eq!(states, [HeartbeatState::Late, HeartbeatState::Partial, HeartbeatState::Silent]);

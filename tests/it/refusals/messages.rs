@@ -182,7 +182,7 @@ fn asked(case: &Case, made: &Plan, waived: &Plan, wrong: &mut impl FnMut(&str)) 
 /// The message of a plan about a waived rule, which is not asked.
 fn instead(case: &Case, waived: &Plan) -> String {
     let said = waived.refusals.iter().find(|refusal| refusal.name.as_str() == case.name);
-    said.map(|refusal| format!("{}\n    help: {}", refusal.message, refusal.help)).unwrap_or_default()
+    said.map_or_default(|refusal| format!("{}\n    help: {}", refusal.message, refusal.help))
 }
 
 /// Checks that the plan has the waiver with its reason, and shows it. The journal is written from the plan.

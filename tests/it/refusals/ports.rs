@@ -24,7 +24,7 @@ pub(super) fn ports(module: &Arc<Module>, found: &mut Found) {
         // Some versions do not listen on each port.
         let listens = |version: &&Version| config::ports_of(module, &defaults, Some(version)).contains_key(param);
         let version = declared.when.as_ref().and_then(|_| module.release.tested.iter().find(listens));
-        let version = version.map(|version| format!("version \"{version}\";")).unwrap_or_default();
+        let version = version.map_or_default(|version| format!("version \"{version}\";"));
         let has_switch = module.params.keys().any(|other| other.as_str() == "metrics");
         let metrics = match param.as_str() {
             "metrics-port" if has_switch => "metrics #true; ",

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 /// Bytes in which no part can take the place of another: every 250 of them begin with their number.
 fn numbered_bytes(len: usize) -> Vec<u8> {
     let mut bytes = vec![b'.'; len];
-    for (number, part) in (0_u32..).zip(bytes.chunks_exact_mut(250)) {
+    for (number, part) in (0_u32..).zip(bytes.as_chunks_mut::<250>().0) {
         part[..4].copy_from_slice(&number.to_le_bytes());
     }
     bytes

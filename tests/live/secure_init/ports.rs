@@ -60,7 +60,9 @@ fn connect(port: SocketAddr) -> TcpStream {
 fn handshake(port: SocketAddr, ca: &Path) -> io::Result<StreamOwned<ClientConnection, TcpStream>> {
     let mut roots = RootCertStore::empty();
     roots.add(CertificateDer::from_pem_file(ca).expect("PEM")).expect("a CA");
-    let config = ClientConfig::builder().with_root_certificates(roots).with_no_client_auth();
+    let builder = ClientConfig::builder_with_provider(es_cluster::pki::crypto_provider());
+    let builder = builder.with_safe_default_protocol_versions().expect("versions of TLS");
+    let config = builder.with_root_certificates(roots).with_no_client_auth();
     let mut client = ClientConnection::new(Arc::new(config), ServerName::from(port.ip())).expect("a client");
     let mut stream = connect(port);
     while client.is_handshaking() {

@@ -43,7 +43,7 @@ fn listing(bundle: &[u8]) -> Vec<String> {
         let mode = header.mode().unwrap();
         let path = entry.path().unwrap().display().to_string();
         let slash = if header_is_folder(&entry) { "/" } else { "" };
-        let link = entry.link_name().unwrap().map(|to| format!(" -> {}", to.display())).unwrap_or_default();
+        let link = entry.link_name().unwrap().map_or_default(|to| format!(" -> {}", to.display()));
         let mut bytes = Vec::new();
         entry.read_to_end(&mut bytes).expect("content");
         let content = String::from_utf8_lossy(&bytes);

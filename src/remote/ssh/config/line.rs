@@ -90,7 +90,7 @@ mod tests {
             assert_eq!(taken_apart(text), ("user".to_owned(), Some(vec!["ops".to_owned()])), "{text:?}");
         }
         assert_eq!(words("User ==ops"), ["=ops"]);
-        assert!(lines(b"\n  # comment\n\t\n#\n").is_empty());
+        assert_eq!(lines(b"\n  # comment\n\t\n#\n"), []);
     }
 
     #[test]

@@ -34,7 +34,7 @@ const NOT_RUN: &str =
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(
     "{}{}: {why}\nhelp: correct it; `ssh -G HOST` checks the same file",
-    .path.display(), .line.map(|line| format!(":{line}")).unwrap_or_default()
+    .path.display(), .line.map_or_default(|line| format!(":{line}"))
 )]
 pub struct BadConfig {
     /// The file.
@@ -232,7 +232,7 @@ impl Walk<'_> {
             alias: options.host_key_alias.as_deref().unwrap_or(&host),
             port: options.port.unwrap_or(22),
             user: options.user.as_deref().unwrap_or(&self.operator.user),
-            jump: jump.map(|hop| hop.host.as_str()).unwrap_or_default(),
+            jump: jump.map_or_default(|hop| hop.host.as_str()),
         })
     }
 }

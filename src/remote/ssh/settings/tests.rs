@@ -75,7 +75,7 @@ fn a_jump_host_has_settings_of_its_own() {
     assert_eq!(ways, ["root@outer:2200", "guard@edge.lab:22", "ops@::1:23"]);
     assert!(found.jumps.iter().all(|jump| jump.keys.files == [PathBuf::from("/key")]));
     let direct = SshOptions { proxy_jump: Some("none".into()), ..SshOptions::default() };
-    assert!(settings(config, &direct).jumps.is_empty());
+    assert_eq!(settings(config, &direct).jumps, []);
 }
 
 #[test]

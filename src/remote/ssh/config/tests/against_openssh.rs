@@ -230,8 +230,8 @@ fn ours(operator: &Operator, file: &Path, host: &str, usual: &Printed) -> Option
     let hop = |hop: &super::super::Hop| {
         let numeric = hop.host.parse::<std::net::IpAddr>().is_ok();
         let host = if numeric { format!("[{}]", hop.host) } else { hop.host.clone() };
-        let user = hop.user.as_ref().map(|user| format!("{user}@")).unwrap_or_default();
-        format!("{user}{host}{}", hop.port.map(|port| format!(":{port}")).unwrap_or_default())
+        let user = hop.user.as_ref().map_or_default(|user| format!("{user}@"));
+        format!("{user}{host}{}", hop.port.map_or_default(|port| format!(":{port}")))
     };
     let jumps = found.proxy_jump.unwrap_or_default();
     set("proxyjump", word((!jumps.is_empty()).then(|| jumps.iter().map(hop).collect::<Vec<_>>().join(","))));
@@ -259,7 +259,7 @@ fn every_form_is_read_as_openssh_reads_it() {
         write("config", text);
         let (own, real) = (ours(&operator, &at("config"), host, &usual), theirs(&at("config"), host));
         if own != real {
-            let lines = |printed: &Option<Printed>| printed.as_ref().map(|all| format!("{all:#?}")).unwrap_or_default();
+            let lines = |printed: &Option<Printed>| printed.as_ref().map_or_default(|all| format!("{all:#?}"));
             let (own, real) = (lines(&own), lines(&real));
             let diff = similar::TextDiff::from_lines(&real, &own);
             different.push(format!("{text}\n(for {host})\n{}", diff.unified_diff().context_radius(1)));

@@ -7,18 +7,18 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
+/// The Python that programs of modules get on the hosts of tests.
+pub(crate) const HOST_PYTHON: &str = "/usr/bin/python3";
+
 #[test]
 fn the_stand_ins_pass_their_own_tests() {
-    run_python_tests("fixtures/stand-ins/tests");
+    run_python_tests(HOST_PYTHON, "fixtures/stand-ins/tests");
 }
 
 /// Runs the tests in a folder of this repository; there must be some.
-pub(crate) fn run_python_tests(folder: &str) {
+pub(crate) fn run_python_tests(python: &str, folder: &str) {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join(folder);
-    let ran = Command::new("/usr/bin/python3")
-        .args(["-B", "-m", "unittest", "discover", "-s", "."])
-        .current_dir(folder)
-        .output();
+    let ran = Command::new(python).args(["-B", "-m", "unittest", "discover", "-s", "."]).current_dir(folder).output();
     let ran = ran.expect("Python 3, which the prerequisites install");
     let told = String::from_utf8_lossy(&ran.stderr);
     assert!(ran.status.success(), "{told}");

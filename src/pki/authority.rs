@@ -6,7 +6,7 @@ use crate::desired::CertificateSubject;
 use crate::model::{Digest, Hidden};
 use rcgen::{
     BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair,
-    KeyUsagePurpose, PublicKeyData,
+    KeyUsagePurpose, PKCS_ECDSA_P256_SHA256, PublicKeyData,
 };
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use time::OffsetDateTime;
@@ -26,9 +26,14 @@ pub struct KeyAndCertificate {
     pub certificate: String,
 }
 
+/// Makes a key on the curve P-256, as hosts do.
+pub(crate) fn new_key() -> Result<KeyPair, SigningError> {
+    Ok(KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256)?)
+}
+
 /// Makes a CA for a cluster. Its name has a part of its key, so that two CAs of one cluster never have the same name.
 pub fn new_authority(cluster: &str, now: SystemTime) -> Result<KeyAndCertificate, SigningError> {
-    let key = KeyPair::generate()?;
+    let key = new_key()?;
     let mut params = CertificateParams::default();
     params.distinguished_name = DistinguishedName::new();
     params.distinguished_name.push(DnType::OrganizationName, cluster);
@@ -76,7 +81,7 @@ impl SigningKey {
         lifetime: Duration,
         now: SystemTime,
     ) -> Result<KeyAndCertificate, SigningError> {
-        let key = KeyPair::generate()?;
+        let key = new_key()?;
         let order = CertificateOrder::for_client(&CertificateSubject::of_client(cluster, name));
         let certificate = self.sign(&order, &key, lifetime, now)?.iter().map(Certificate::pem).collect();
         Ok(KeyAndCertificate { key: Hidden::new(&key.serialize_pem()), certificate })

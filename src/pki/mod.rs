@@ -13,6 +13,7 @@ mod sign_program;
 mod signers;
 mod traditional;
 
+pub(crate) use authority::new_key;
 pub use authority::{KeyAndCertificate, SigningKey, new_authority};
 pub use declared::check_authorities;
 pub use own::{OwnCertificates, RecordedSecrets, key_secrets};

@@ -10,7 +10,7 @@ use crate::desired::{About, Instance};
 use crate::host::{FailureKind, HostError, SigningRequests, TlsWork};
 use crate::inventory::{TlsFiles, TlsObservation};
 use crate::model::{Digest, InstanceId, TLS};
-use crate::pki::{CertificateOrder, SigningError};
+use crate::pki::{CertificateOrder, SigningError, new_key};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 /// The time of day at which a simulated platform is made: 2030-01-01, in seconds since 1970.
@@ -137,5 +137,5 @@ impl SimHost {
 
 /// A request with a new key.
 fn request(order: &CertificateOrder) -> Result<String, SigningError> {
-    Ok(order.params()?.serialize_request(&rcgen::KeyPair::generate()?)?.pem()?)
+    Ok(order.params()?.serialize_request(&new_key()?)?.pem()?)
 }

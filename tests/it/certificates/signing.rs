@@ -1,7 +1,7 @@
 //! What is signed, with a key or by a program. The program is openssl behind a script.
 
 use super::{DAY, NEW, OLD};
-use es_cluster::certificates::Certificate;
+use es_cluster::certificates::{Certificate, KeyAlgorithm};
 use es_cluster::desired::{CertificateSubject, DeclaredCa};
 use es_cluster::model::{AuthoritySigner, Name};
 use es_cluster::pki::{CertificateOrder, KeyAndCertificate, Signers, SigningError, SigningKey, new_authority};
@@ -102,4 +102,13 @@ fn a_key_must_belong_to_its_ca_and_no_certificate_outlives_that() {
     let signed = key.client_certificate("test", "app", 9000 * DAY, SystemTime::now()).expect("signed");
     let end = |pem: &str| Certificate::from_pem(pem).expect("a certificate").not_after;
     assert_eq!(end(&signed.certificate), end(&OLD.certificate));
+}
+
+#[test]
+fn the_keys_of_a_new_ca_and_of_a_client_are_p256_like_those_of_hosts() {
+    let key = SigningKey::new(&OLD.certificate, &OLD.key).expect("its key");
+    let client = key.client_certificate("test", "app", DAY, SystemTime::now()).expect("signed");
+    for pem in [&OLD.certificate, &client.certificate] {
+        assert_eq!(Certificate::from_pem(pem).expect("a certificate").key_algorithm, KeyAlgorithm::P256);
+    }
 }

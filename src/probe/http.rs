@@ -108,7 +108,8 @@ fn authorization(auth: &Credentials) -> Result<HeaderValue, ProbeError> {
         }
         Credentials::Token(scheme, token) => format!("{scheme} {}", token.expose()),
     };
-    let value = HeaderValue::from_str(&text);
+    // `from_str` takes only ASCII.
+    let value = HeaderValue::from_bytes(text.as_bytes());
     let mut value = value.map_err(|_| ProbeError::Request("the token must be one line of text".to_owned()))?;
     value.set_sensitive(true);
     Ok(value)

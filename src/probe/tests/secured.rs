@@ -225,6 +225,21 @@ async fn http_probes_log_in_and_report_a_rejected_or_missing_password() {
 }
 
 #[tokio::test]
+async fn a_token_may_have_any_letters_but_only_one_line() {
+    let scheme = "Bearer".to_owned();
+    let auth = Auth { when: None, user: None, secret: name("password"), fallback: None, scheme, mechanism: None };
+    let connection = Connection { address: None, auth: Some(auth), logins: Vec::new(), tls: None };
+    let port = serve(|stream| answers(stream, "Bearer sésame")).await;
+    let ask = async |token: &str| {
+        let (params, secrets) = word(Secret::new("lab", "word", token));
+        ready(secured(connection.clone(), get("status == 200")), port, &params, &secrets).await
+    };
+    assert!(ask("sésame").await.holds());
+    let verdict = ask("sésame\r\nhost: other").await;
+    assert!(verdict.says.contains("the token must be one line of text"), "{verdict:?}");
+}
+
+#[tokio::test]
 async fn a_login_line_must_succeed_before_the_probe() {
     let port = serve(async |mut stream| {
         let mut lines = String::new();

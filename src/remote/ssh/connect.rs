@@ -29,8 +29,8 @@ const CIPHERS: &[cipher::Name] = &[
     cipher::AES_128_CTR,
 ];
 
-/// The key exchanges, the cheapest for the controller first: a group of 8192 bits takes a second of its processor for each
-/// connection. A host in FIPS mode has only the NIST curves and such groups.
+/// The key exchanges. The Diffie-Hellman groups come last, because they cost the controller most processor time. A host in
+/// FIPS mode has only those and the NIST curves.
 const EXCHANGES: &[kex::Name] = &[
     kex::MLKEM768X25519_SHA256,
     kex::CURVE25519,

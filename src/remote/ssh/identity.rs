@@ -110,7 +110,6 @@ fn read(path: &Path) -> Result<KeyFile, BadKey> {
                 || matches!(error, russh::keys::Error::KeyIsEncrypted)
                 || text.contains("ENCRYPTED");
             if !encrypted {
-                // One P-256 key in 256 begins with a zero byte, and the library can't read it. An agent can.
                 let why = format!("it is not a private key that can be read here ({error}); if `ssh` can use it, run");
                 return Err(unreadable(&format!("{why} `ssh-add {}`", path.display())));
             }
@@ -151,7 +150,8 @@ fn unlock(path: &Path, text: &str) -> Result<Arc<PrivateKey>, BadKey> {
             return Ok(Arc::new(key));
         }
     }
-    Err(locked(&"the passphrase was wrong"))
+    // The library also fails for the right passphrase of a key with 3DES, or of an EC key in PEM.
+    Err(locked(&"the passphrase was wrong, or es_cluster can't decrypt a key of this format"))
 }
 
 /// The keys and certificates of the running agent. Empty when it does not answer: the key files remain.

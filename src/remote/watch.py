@@ -27,7 +27,7 @@ def main() -> None:
     ends = select.poll()
     ends.register(INPUT, select.POLLHUP | getattr(select, "POLLRDHUP", 0))
     try:
-        ends.register(os.pidfd_open(pid), select.POLLIN)
+        ends.register(os.pidfd_open(pid), select.POLLIN)  # type: ignore[attr-defined]
         pause = None
     except (AttributeError, OSError):
         pause = LOOK_EVERY_MS

@@ -13,6 +13,7 @@ mod sign_program;
 mod signers;
 mod traditional;
 
+#[cfg(feature = "sim")]
 pub(crate) use authority::new_key;
 pub use authority::{KeyAndCertificate, SigningKey, new_authority};
 pub use declared::check_authorities;

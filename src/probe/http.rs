@@ -108,7 +108,7 @@ fn authorization(auth: &Credentials) -> Result<HeaderValue, ProbeError> {
         }
         Credentials::Token(scheme, token) => format!("{scheme} {}", token.expose()),
     };
-    // `from_str` takes only ASCII.
+    // A token may have characters outside ASCII, which `from_str` refuses.
     let value = HeaderValue::from_bytes(text.as_bytes());
     let mut value = value.map_err(|_| ProbeError::Request("the token must be one line of text".to_owned()))?;
     value.set_sensitive(true);

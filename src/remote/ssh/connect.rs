@@ -29,8 +29,8 @@ const CIPHERS: &[cipher::Name] = &[
     cipher::AES_128_CTR,
 ];
 
-/// The key exchanges. The Diffie-Hellman groups come last, because they cost the controller most processor time. A host in
-/// FIPS mode has only those and the NIST curves.
+/// The key exchanges. The Diffie-Hellman groups come last, because they cost the controller the most processor time. A host
+/// in FIPS mode has only those and the NIST curves.
 const EXCHANGES: &[kex::Name] = &[
     kex::MLKEM768X25519_SHA256,
     kex::CURVE25519,

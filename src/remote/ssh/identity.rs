@@ -150,7 +150,8 @@ fn unlock(path: &Path, text: &str) -> Result<Arc<PrivateKey>, BadKey> {
             return Ok(Arc::new(key));
         }
     }
-    // The library also fails for the right passphrase of a key with 3DES, or of an EC key in PEM.
+    // russh also fails with the right passphrase for an OpenSSH key with 3DES, and for traditional PEM other than RSA
+    // with AES-128.
     Err(locked(&"the passphrase was wrong, or es_cluster can't decrypt a key of this format"))
 }
 

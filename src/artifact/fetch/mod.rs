@@ -40,7 +40,7 @@ impl Fetcher<'_> {
             RecipeKind::File { name } => self.local(name),
             RecipeKind::Url(download) => Ok(vec![self.url(download, locked).await?]),
             RecipeKind::Conda { packages } => self.conda(packages, recipe.processor, locked).await,
-            RecipeKind::Pypi { requirements } => self.pypi(requirements, recipe.processor).await,
+            RecipeKind::Pypi { requirements } => self.pypi(requirements, recipe.processor, locked).await,
             RecipeKind::Deb { packages } => self.deb(packages, recipe.processor).await,
             RecipeKind::System { .. } => Ok(Vec::new()),
             RecipeKind::Maven { .. } => self.maven(&[recipe]).await.pop().unwrap_or(Err(ArtifactError::Interrupted)),

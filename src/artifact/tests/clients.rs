@@ -41,6 +41,52 @@ async fn a_wheel_comes_through_pip_without_running_anything_of_it() {
     );
 }
 
+/// A stand-in for pip with Python `own`, whose index has a compiled wheel for each of `built`. Versions are as in `311`.
+fn machine_with_python(own: &str, built: &[&str]) -> Machine {
+    let mut machine = Machine::new();
+    for version in built {
+        let wheel = machine.folder.path().join(format!("tool-1.0-cp{version}-cp{version}-linux_x86_64.whl"));
+        fs::write(wheel, archive("x", version.as_bytes())).expect("written");
+    }
+    let script = format!(
+        "version={own}; for word; do case $word in --python-version=3.*) version=3${{word#*.}};; esac; done\n\
+         cp ../../tool-1.0-cp$version-* . 2>/dev/null || {{ echo \"ERROR: no wheel for $version\" >&2; exit 1; }}"
+    );
+    machine.clients.python = machine.program("python3", &script);
+    machine
+}
+
+#[tokio::test]
+async fn wheels_are_for_the_python_of_the_controller_or_else_for_a_common_one() {
+    let needs = || vec![need("tool", "1.0", vec![pypi("tool==1.0")])];
+    for (built, expected) in [(["311", "315"], "-cp315-"), (["311", "312"], "-cp311-"), (["312", "313"], "-cp312-")] {
+        let lock = machine_with_python("315", &built).lock(needs(), None).await.expect("locked");
+        let wheel = &lock.artifacts[&key("tool", "1.0")].files[0].name;
+        assert!(wheel.contains(expected), "{wheel} of {built:?}");
+    }
+    let error = machine_with_python("315", &[]).lock(needs(), None).await.expect_err("no wheel");
+    assert!(error.to_string().contains("no wheel for 315"), "{error}");
+}
+
+#[tokio::test]
+async fn a_controller_with_another_python_fetches_the_locked_wheels() {
+    let needs = || vec![need("tool", "1.0", vec![pypi("tool==1.0")])];
+    let built = ["39", "315"];
+    let lock = machine_with_python("39", &built).lock(needs(), None).await.expect("locked");
+    let again = machine_with_python("315", &built).lock(needs(), Some(&lock)).await.expect("the same bytes");
+    assert_eq!(again, lock);
+}
+
+#[tokio::test]
+async fn pip_is_called_once_when_its_index_does_not_answer() {
+    let mut machine = Machine::new();
+    let script =
+        "echo call >> ../../calls; echo 'WARNING: Retrying (Retry(total=0)) after connection broken' >&2; exit 1";
+    machine.clients.python = machine.program("python3", script);
+    machine.lock(vec![need("tool", "1.0", vec![pypi("tool==1.0")])], None).await.expect_err("no index");
+    assert_eq!(fs::read_to_string(machine.folder.path().join("calls")).expect("called"), "call\n");
+}
+
 #[tokio::test]
 async fn a_half_download_is_never_used_and_the_last_words_are_shown() {
     let mut machine = Machine::new();

@@ -60,6 +60,14 @@ pub enum ArtifactError {
     /// A client failed. The error is shared, because one call may fetch several artifacts.
     #[error("{0}")]
     Client(Arc<ClientError>),
+    /// No version of Python that was tried has all wheels.
+    #[error("{own}\n{}", .fallbacks.join("\n"))]
+    NoWheels {
+        /// The error for the controller's Python.
+        own: Box<Self>,
+        /// One line for each other version.
+        fallbacks: Vec<String>,
+    },
     /// A vendor file is missing.
     #[error("no {name} in {}", .folders.iter().map(|folder| folder.display().to_string()).collect::<Vec<_>>().join(", \
     "))]

@@ -9,31 +9,32 @@ use crate::model::Processor;
 /// The minor versions of glibc that wheels for another processor may need. pip prefers the first, which most hosts have.
 const GLIBC_MINORS: std::ops::RangeInclusive<u32> = 17..=36;
 
-/// A pinned package has no compiled wheels for a Python that is newer than itself. These minor versions are tried then:
-/// those of Debian 12 and of Ubuntu 24.04.
+/// The Pythons to try when a package has no compiled wheel for the controller's. 3.11 is that of Debian 12; some
+/// packages need 3.12.
 const FALLBACK_PYTHON_MINORS: [u32; 2] = [11, 12];
 
 impl Fetcher<'_> {
-    /// Downloads the wheels for the Python of the locked wheels, or else for that of this machine. If pip finds none,
-    /// the fallback versions follow.
+    /// Downloads the wheels for one version of Python: that of the locked wheels, or else the first that has them all.
     pub(super) async fn pypi(
         &self,
         requirements: &[String],
         processor: Processor,
         locked: &[LockedFile],
     ) -> Result<Vec<LockedFile>, ArtifactError> {
-        let locked_minor = locked.iter().find_map(|file| python_minor(&file.name));
-        let first_error = match self.download_wheels(requirements, processor, locked_minor).await {
-            Err(error) if may_lack_wheels(&error) => error,
+        if let Some(minor) = locked.iter().find_map(|file| python_minor(&file.name)) {
+            return self.download_wheels(requirements, processor, Some(minor)).await;
+        }
+        let own = match self.download_wheels(requirements, processor, None).await {
+            Err(error) if missing_wheel(&error).is_some() => Box::new(error),
             outcome => return outcome,
         };
+        let mut fallbacks = Vec::new();
         for minor in FALLBACK_PYTHON_MINORS {
-            match self.download_wheels(requirements, processor, Some(minor)).await {
-                Err(error) if may_lack_wheels(&error) => {}
-                outcome => return outcome,
-            }
+            let outcome = self.download_wheels(requirements, processor, Some(minor)).await;
+            let Some(line) = outcome.as_ref().err().and_then(missing_wheel) else { return outcome };
+            fallbacks.push(format!("for Python 3.{minor}: {line}"));
         }
-        Err(first_error)
+        Err(ArtifactError::NoWheels { own, fallbacks })
     }
 
     /// Downloads one wheel for each requirement, in one call; pip compares them with the published digests.
@@ -49,7 +50,8 @@ impl Fetcher<'_> {
             .args(["-m", "pip", "download", "--no-deps", "--only-binary=:all:", "--no-input", "--quiet"])
             .args(["--disable-pip-version-check", "--progress-bar=off", "--dest", "."])
             .args(platform_options(processor))
-            .args(python_minor.map(|minor| format!("--python-version=3.{minor}")))
+            // pip reads 3.9 as 3.9.0, which some packages exclude.
+            .args(python_minor.map(|minor| format!("--python-version=3.{minor}.99")))
             .args(requirements.iter().map(String::as_str))
             .run()
             .await?;
@@ -63,11 +65,16 @@ fn python_minor(file_name: &str) -> Option<u32> {
     abi.strip_prefix("cp3")?.parse().ok()
 }
 
-/// Whether another version of Python may help. Without a network pip also reports that it finds no wheel, but only
-/// after it has retried for up to minutes.
-fn may_lack_wheels(error: &ArtifactError) -> bool {
-    let ArtifactError::Client(error) = error else { return false };
-    matches!(&**error, ClientError::Failed { last, .. } if !last.iter().any(|line| line.contains("Retrying")))
+/// The line in which pip says that a package has no wheel for a Python. pip says the same when its index does not
+/// answer, but only after retries that can take minutes.
+fn missing_wheel(error: &ArtifactError) -> Option<&str> {
+    let ArtifactError::Client(error) = error else { return None };
+    let ClientError::Failed { last: lines, .. } = &**error else { return None };
+    if lines.iter().any(|line| line.contains("Retrying")) {
+        return None;
+    }
+    let is_missing = |line: &&str| line.contains("No matching distribution") || line.contains("a different Python");
+    lines.iter().map(String::as_str).find(is_missing)
 }
 
 fn platform_options(processor: Processor) -> Vec<String> {

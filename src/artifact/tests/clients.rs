@@ -49,8 +49,8 @@ fn machine_with_python(own: &str, built: &[&str]) -> Machine {
         fs::write(wheel, archive("x", version.as_bytes())).expect("written");
     }
     let script = format!(
-        "version={own}; for word; do case $word in --python-version=3.*) version=3${{word#*.}};; esac; done\n\
-         cp ../../tool-1.0-cp$version-* . 2>/dev/null || {{ echo \"ERROR: no wheel for $version\" >&2; exit 1; }}"
+        "version={own}; for word; do case $word in --python-version=3.*.99) version=3$(echo $word | cut -d. -f2);; esac; done\n\
+         cp ../../tool-1.0-cp$version-* . 2>/dev/null || {{ echo \"ERROR: No matching distribution for $version\" >&2; exit 1; }}"
     );
     machine.clients.python = machine.program("python3", &script);
     machine
@@ -65,7 +65,9 @@ async fn wheels_are_for_the_python_of_the_controller_or_else_for_a_common_one() 
         assert!(wheel.contains(expected), "{wheel} of {built:?}");
     }
     let error = machine_with_python("315", &[]).lock(needs(), None).await.expect_err("no wheel");
-    assert!(error.to_string().contains("no wheel for 315"), "{error}");
+    for part in ["distribution for 315", "for Python 3.11: ERROR: No matching", "for Python 3.12: ERROR: No matching"] {
+        assert!(error.to_string().contains(part), "{error}");
+    }
 }
 
 #[tokio::test]
@@ -75,13 +77,15 @@ async fn a_controller_with_another_python_fetches_the_locked_wheels() {
     let lock = machine_with_python("39", &built).lock(needs(), None).await.expect("locked");
     let again = machine_with_python("315", &built).lock(needs(), Some(&lock)).await.expect("the same bytes");
     assert_eq!(again, lock);
+    let error = machine_with_python("315", &["311"]).lock(needs(), Some(&lock)).await.expect_err("they are gone");
+    assert!(error.to_string().ends_with("No matching distribution for 39"), "{error}");
 }
 
 #[tokio::test]
 async fn pip_is_called_once_when_its_index_does_not_answer() {
     let mut machine = Machine::new();
     let script =
-        "echo call >> ../../calls; echo 'WARNING: Retrying (Retry(total=0)) after connection broken' >&2; exit 1";
+        "echo call >> ../../calls; printf 'WARNING: Retrying\\nERROR: No matching distribution\\n' >&2; exit 1";
     machine.clients.python = machine.program("python3", script);
     machine.lock(vec![need("tool", "1.0", vec![pypi("tool==1.0")])], None).await.expect_err("no index");
     assert_eq!(fs::read_to_string(machine.folder.path().join("calls")).expect("called"), "call\n");

@@ -32,6 +32,8 @@ pub fn run_released(lab: &Lab, release: &Path, program: &str, args: &[&str]) -> 
     let mut command = Command::new(release.join("target/debug").join(program));
     command.args(args).current_dir(&lab.controller).env("NO_COLOR", "1").stdin(Stdio::null());
     command.env("ES_CLUSTER_MIRROR", shared::mirror());
+    // Earlier releases fetch wheels only for the controller's Python, and PyYAML 6.0.1 has none for 3.13 or later.
+    command.env("PIP_PYTHON_VERSION", "3.11");
     let output = command.env("XDG_CACHE_HOME", &lab.cache_home).output().expect("it runs");
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
     Ran {

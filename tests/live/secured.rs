@@ -3,7 +3,7 @@
 
 use crate::lab::Lab;
 use crate::secrets::only_the_description;
-use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair};
+use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair, KeyUsagePurpose};
 use std::fs;
 use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
@@ -25,13 +25,17 @@ pub fn ca(called: &str) -> Ca {
     let mut params = CertificateParams::new(Vec::new()).expect("parameters");
     params.distinguished_name.push(DnType::CommonName, called);
     params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+    // From Python 3.13 on, the tests' clients of Kafka refuse a CA without key usages.
+    params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::DigitalSignature];
     CertifiedIssuer::self_signed(params, KeyPair::generate().expect("a key")).expect("a CA")
 }
 
 /// Writes a certificate of a CA for some names, and its key: `FILE.pem` and `FILE.key`.
 pub fn certify(lab: &Lab, ca: &Ca, names: Vec<String>, file: &str) {
     let key = KeyPair::generate().expect("a key");
-    let params = CertificateParams::new(names).expect("parameters");
+    let mut params = CertificateParams::new(names).expect("parameters");
+    // From Python 3.13 on, the tests' clients of Kafka require this extension.
+    params.use_authority_key_identifier_extension = true;
     let certificate = params.signed_by(&key, ca).expect("a certificate");
     fs::write(lab.controller.join(format!("{file}.pem")), certificate.pem()).expect("a certificate");
     fs::write(lab.controller.join(format!("{file}.key")), key.serialize_pem()).expect("a key");

@@ -24,7 +24,7 @@ FILES = {
     "modules/redis.kdl": "",
     "docs/zones.md": "",
     "fixtures/bench/flow": "",
-    "tests/live/lab.rs": "pub fn lab() {}",
+    "tests/live/lab.rs": 'pub fn lab() { statistics["docs"].take(); }',
     "tests/live/pages.rs": 'pub fn page() { root.join("docs/zones.md"); }',
     "tests/live/backup.rs": "use crate::lab::Lab;\n/// See `docs/backup.md`.\n#[test]\nfn restores() {}",
     "tests/live/by_the_book.rs": "use crate::{lab, pages::page};\n#[test]\nfn follows() {}",

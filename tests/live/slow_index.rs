@@ -58,7 +58,7 @@ fn a_slow_index_makes_steady_progress_without_repeats() {
     platform.await_status("source app: 25 files, nothing waits");
     let totals = platform.ask("GET", "/lines-*/_stats", None).expect("statistics")["_all"]["primaries"].take();
     let operations = totals["indexing"]["index_total"].as_u64().expect("a number");
-    let documents = totals.pointer("/docs/count").and_then(serde_json::Value::as_u64).expect("a number");
+    let documents = totals["docs"]["count"].as_u64().expect("a number");
     println!("{operations} operations for {documents} documents");
     assert_eq!(count(), Some(LINES));
     assert!(operations * 10 <= documents * 12);

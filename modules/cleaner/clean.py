@@ -188,7 +188,7 @@ def main() -> None:
     cleaned: List[str] = []
     skipped: List[str] = []
     for role in sorted(os.listdir(f"{PREFIX}/log")):
-        # A declared folder of logs is behind a link. The history of es_cluster is not a log of a service.
+        # The history of es_cluster is not a log of a service.
         folder = os.path.realpath(f"{PREFIX}/log/{role}")
         if role != "history" and os.path.isdir(folder):
             is_cleaned = as_owner(folder, partial(clean_logs, role, folder))

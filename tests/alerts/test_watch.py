@@ -176,6 +176,15 @@ class Watch(unittest.TestCase):
         (self.folder / "ledger.json").write_text(json.dumps(asdict(Ledger(self.index.now))))
         self.assertEqual(self.after(0)["files_incomplete"], 1)
 
+    def test_files_are_not_watched_before_the_first_audit_and_that_is_no_error(self):
+        self.declare(is_audited=True)
+        with mock.patch("logging.error") as log_error:
+            self.assertEqual(self.after(0)["the lines of files"], 0)
+            log_error.assert_not_called()
+            (self.folder / "ledger.json").write_text("{")
+            self.after(0)
+            log_error.assert_called_once()
+
     def test_old_heartbeats_that_arrive_are_late(self):
         self.after(0)
         self.assertEqual(self.after(HOUR, heartbeat_age=5 * MINUTE)["heartbeat_overdue_seconds"], 265)

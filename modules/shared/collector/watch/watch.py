@@ -32,6 +32,10 @@ LEDGER_STANDS = 300_000
 FLOW, FILES = "heartbeats and sources", "the lines of files"
 
 
+class NotAuditedYet(ValueError):
+    """The audit has not ended its first round. It logs its own failures."""
+
+
 def newest(name: str) -> Dict[str, Any]:
     return {"max": {"field": name}}
 
@@ -144,7 +148,8 @@ class Work:
             self.succeeded_at[what] = time.monotonic()
             self.failures.pop(what, None)
         except FAILURES as error:
-            self.log_once(what, f"the index can't be searched for {what}: {error}")
+            if not isinstance(error, NotAuditedYet):
+                self.log_once(what, f"the index can't be searched for {what}: {error}")
             if not self.stands(what):
                 self.results[what] = [("lines_watched", labels, 0)]
 
@@ -203,8 +208,11 @@ class Work:
         return sorted(set(hosts).difference(host["key"] for host in found))
 
     def ledger(self) -> Ledger:
-        with open(os.path.join(self.settings["data"], "ledger.json"), encoding="utf-8") as file:
-            ledger = Ledger.of_saved(json.load(file))
+        try:
+            with open(os.path.join(self.settings["data"], "ledger.json"), encoding="utf-8") as file:
+                ledger = Ledger.of_saved(json.load(file))
+        except FileNotFoundError as error:
+            raise NotAuditedYet from error
         if self.sightings.read_until - ledger.read_until > LEDGER_STANDS:
             raise ValueError("the audit makes no progress")
         return ledger

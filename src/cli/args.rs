@@ -208,7 +208,7 @@ pub struct Esapply {
     /// Send at most this much per second to all hosts together, e.g. 500k, 10m (powers of 1024).
     #[arg(long, value_name = "SIZE", value_parser = rate)]
     pub limit_rate: Option<u64>,
-    /// Delete the data that a removed instance left on its host, e.g. kafka@node4. It can't be restored.
+    /// Delete the data of a removed instance, or the old copy of moved data, e.g. kafka@node4. It can't be restored.
     #[arg(long, value_name = "ROLE@HOST")]
     pub purge: Vec<String>,
     /// Another command than applying a plan.

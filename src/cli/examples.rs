@@ -294,7 +294,8 @@ Examples:
 
 pub(super) const SECRETS: &str = "\
 Sealed secrets are in cluster.secrets, encrypted for the public keys of the operators. Every command opens that file with
-your key in ~/.ssh, or with the one that ES_CLUSTER_KEY_FILE names. No host is contacted.
+your key in ~/.ssh, or with the one that ES_CLUSTER_KEY_FILE names. Only `set` may contact the hosts, to see that
+the last change of the secret has reached them.
 
 Examples:
   esplan secrets                       list the secrets and the operators

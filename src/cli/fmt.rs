@@ -29,8 +29,8 @@ pub struct FmtFlags {
     /// Write nothing; list the files that are not formatted, and exit with 2 when there are any.
     #[arg(long)]
     pub check: bool,
-    /// Files, or folders with *.kdl files; `-` is standard input. By default the cluster's file and the files that it
-    /// includes.
+    /// Files, or folders with *.kdl files, without their subfolders; `-` is standard input. By default the cluster's file
+    /// and the files that it includes.
     #[arg(value_name = "FILE")]
     pub files: Vec<PathBuf>,
 }

@@ -27,7 +27,7 @@ node! {
         /// The instances that it is sent to.
         on: ProbeOn = prop("on", one_of(ProbeOn::WORDS)).or("self"),
         /// The format of the answer.
-        parse: Parse = prop("parse", one_of(Parse::WORDS)).or_empty("JSON if it looks like JSON"),
+        parse: Parse = prop("parse", one_of(Parse::WORDS)).or_empty("text; for `http`, JSON if it is valid"),
         /// The condition that the answer must fulfil.
         until: Option<Expr> = prop("until", expr(how.judged)).optional("2xx, or an exit code of 0"),
         /// The condition in words, for `esplan explain`: it follows "until".

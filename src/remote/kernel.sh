@@ -11,7 +11,7 @@ set_kernel() {
     [ -e "$1" ] || die "$1: this kernel has no such setting"
     # In braces, so that the shell's own error for a file that it can't open is hidden too.
     { printf '%s\n' "$2" >"$1"; } 2>/dev/null ||
-        die "$1 can't be set to $2; help: in a container, set it on the machine itself; or take it out of \`allow\`, and if the next plan is refused, add the waiver that it names"
+        die "$1 can't be set to $2; help: in a container, set it on the machine itself; or take it out of \`allow\`, and if the next plan is refused, waive that refusal"
     value=$(cat -- "$1")
     [ "$value" = "$2" ] || die "the kernel has set $1 to $value instead of $2"
 }

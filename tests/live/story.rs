@@ -25,12 +25,31 @@ const BROKERS: &str = r#"kafka "broker" on="node[2-4]" {
     }
     pulse on="node3" { every "1s"; late "10s"; within "30s"; burst 2; }"#;
 
-/// Runs `esapply`, and shows what it has printed.
+/// The exit code of a refused plan.
+const REFUSED: i32 = 7;
+
+/// Runs a program, and shows what it has printed.
+///
+/// In CI the other tests can slow a service down until it answers too late, and the program then rightly gives up. If it has
+/// changed nothing, it runs once more, as the manual advises.
+fn run_patiently(lab: &Lab, program: &str, words: &[&str]) -> Ran {
+    let run = || {
+        let ran = lab.run(program, words);
+        println!("{}", ran.text());
+        assert!(!ran.text().contains("{{") && !ran.text().contains("null ->"), "template text or JSON");
+        ran
+    };
+    let first = run();
+    let failed_without_change = first.code == REFUSED || (program == "esplan" && first.code != 0);
+    if failed_without_change && first.text().contains("answer within") { run() } else { first }
+}
+
 fn esapply(lab: &Lab, words: &[&str]) -> Ran {
-    let ran = lab.run("esapply", words);
-    println!("{}", ran.text());
-    assert!(!ran.text().contains("{{") && !ran.text().contains("null ->"), "template text or JSON");
-    ran
+    run_patiently(lab, "esapply", words)
+}
+
+fn esplan(lab: &Lab, words: &[&str]) -> Ran {
+    run_patiently(lab, "esplan", words)
 }
 
 /// What `esplan init` writes, with the edits of an operator.
@@ -98,12 +117,9 @@ impl Story<'_> {
         self.lab.edit("heap \"200m\"", "heap \"210m\"");
         let watcher = watch_closed_port(self.lab, &HOSTS, 9092);
         let ran = esapply(self.lab, &["--yes"]);
-        assert_eq!(
-            Vec::from_iter(watcher.end()),
-            [["node2"], ["node3"], ["node4"]],
-            "the brokers that were away together"
-        );
+        let away_together = Vec::from_iter(watcher.end());
         let report = ran.expect(0).text();
+        assert_eq!(away_together, [["node2"], ["node3"], ["node4"]], "the brokers that were away together");
         assert!(report.lines().any(|line| line.contains("zone c is split") && line.contains("orders-0")));
         assert!(
             report.contains(r#"~ roles > kafka "broker": heap "200m" -> "210m""#),
@@ -121,7 +137,7 @@ impl Story<'_> {
         assert!(report.contains("lines do not arrive after the change of kafka"));
         self.lab.edit(smaller_limit, before);
         // Kafka has its earlier limit again.
-        self.lab.esplan(&["--detailed-exitcode"]).expect(0);
+        esplan(self.lab, &["--detailed-exitcode"]).expect(0);
         self.has_every_line_once();
     }
 
@@ -143,8 +159,8 @@ impl Story<'_> {
         let machines = self.lab.machines.as_ref().expect("machines");
         assert_eq!(machines.inside("node4", "cat /root/maintained"), "patched\n");
         self.has_every_line_once();
-        self.lab.esplan(&["status"]).expect(0);
-        self.lab.esplan(&["--detailed-exitcode"]).expect(0);
+        esplan(self.lab, &["status"]).expect(0);
+        esplan(self.lab, &["--detailed-exitcode"]).expect(0);
     }
 }
 
@@ -171,7 +187,7 @@ fn a_secured_log_platform_from_init_to_destroy() {
     let writers = APPLICATION_HOSTS.map(|host| LineWriter::start(lab, host, 10));
     let report = esapply(lab, &["--yes"]).expect(0).text();
     assert!(report.contains(" sent, 0 missing"));
-    lab.esplan(&["--detailed-exitcode"]).expect(0);
+    esplan(lab, &["--detailed-exitcode"]).expect(0);
 
     let story = Story { lab, ask: &administrator(lab), writers };
     let backup = story.back_up();

@@ -25,13 +25,15 @@ const BROKERS: &str = r#"kafka "broker" on="node[2-4]" {
     }
     pulse on="node3" { every "1s"; late "10s"; within "30s"; burst 2; }"#;
 
-/// The exit code of a refused plan.
-const REFUSED: i32 = 7;
+/// Whether the first plan of a command was refused because a service answered too late. Nothing was changed then.
+fn is_refused_for_a_late_answer(ran: &Ran) -> bool {
+    let unwrapped = Vec::from_iter(ran.text().split_whitespace()).join(" ");
+    let mut refusals = unwrapped.split("refused: ").skip(1);
+    ran.code == 7 && !unwrapped.contains("planning again") && refusals.any(|refusal| refusal.contains("answer within"))
+}
 
-/// Runs a program, and shows what it has printed.
-///
-/// In CI the other tests can slow a service down until it answers too late, and the program then rightly gives up. If it has
-/// changed nothing, it runs once more, as the manual advises.
+/// Runs a program, and shows what it has printed. Runs it once more if a late answer has refused its plan: in CI the other
+/// tests can slow a service down that much.
 fn run_patiently(lab: &Lab, program: &str, words: &[&str]) -> Ran {
     let run = || {
         let ran = lab.run(program, words);
@@ -40,8 +42,7 @@ fn run_patiently(lab: &Lab, program: &str, words: &[&str]) -> Ran {
         ran
     };
     let first = run();
-    let failed_without_change = first.code == REFUSED || (program == "esplan" && first.code != 0);
-    if failed_without_change && first.text().contains("answer within") { run() } else { first }
+    if is_refused_for_a_late_answer(&first) { run() } else { first }
 }
 
 fn esapply(lab: &Lab, words: &[&str]) -> Ran {

@@ -66,6 +66,7 @@ mod locked;
 mod logs_and_tools;
 mod lying_host;
 mod maintenance;
+mod majority;
 mod manual;
 mod membership;
 mod metrics;

@@ -36,9 +36,12 @@ fn all_voters(input: &PlanInput<'_>, service: &DesiredService) -> u64 {
     count_voters(declared) + voters_in(input, &removed::up(input, &service.name))
 }
 
-/// The value to set while these instances are up.
+/// The value to set while these instances are up. It rises only as far as voters are up. It does not fall for those that
+/// are not: they may be cut off and still vote.
 fn value_for(input: &PlanInput<'_>, service: &DesiredService, up: &BTreeSet<InstanceId>) -> u64 {
-    majority_of(all_voters(input, service)).min(voters_in(input, up)).max(1)
+    let observed = observed_settings(input, service).into_iter().filter_map(|(_, value)| u64::try_from(value).ok());
+    let reachable = observed.fold(voters_in(input, up), u64::max);
+    majority_of(all_voters(input, service)).min(reachable).max(1)
 }
 
 /// The settings that are a majority at the declared version, with their observed values.

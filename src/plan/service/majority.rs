@@ -7,7 +7,7 @@
 use crate::desired::{DesiredService, Instance};
 use crate::model::{InstanceId, Name};
 use crate::plan::known::majority_settings::is_in_use;
-use crate::plan::known::removed;
+use crate::plan::known::removed::{self, RemovedInstance};
 use crate::plan::sequence::StepDraft;
 use crate::plan::{PlanInput, Reason, StepKind};
 use std::collections::BTreeSet;
@@ -30,14 +30,14 @@ fn voters_in(input: &PlanInput<'_>, ids: &BTreeSet<InstanceId>) -> u64 {
     count_voters(ids.iter().filter_map(|id| input.platform.instance(id)))
 }
 
-/// All voters: the declared ones, and the removed ones that are up.
+/// All voters: the declared ones, and the removed ones that run.
 fn all_voters(input: &PlanInput<'_>, service: &DesiredService) -> u64 {
     let declared = service.instances.iter().filter_map(|id| input.platform.declared.get(id));
-    count_voters(declared) + voters_in(input, &removed::up(input, &service.name))
+    count_voters(declared.chain(removed::running(input, &service.name)))
 }
 
-/// The value to set while these instances are up. It rises only as far as voters are up. It does not fall for those that
-/// are not: they may be cut off and still vote.
+/// The value to set while these instances are up. It rises only as far as voters are up. Voters that do not serve never
+/// lower it: they may be cut off and still vote.
 fn value_for(input: &PlanInput<'_>, service: &DesiredService, up: &BTreeSet<InstanceId>) -> u64 {
     let observed = observed_settings(input, service).into_iter().filter_map(|(_, value)| u64::try_from(value).ok());
     let reachable = observed.fold(voters_in(input, up), u64::max);
@@ -117,10 +117,11 @@ impl LoweredMajority {
         &mut self,
         input: &PlanInput<'_>,
         service: &DesiredService,
-        removed: &Instance,
+        removed: &RemovedInstance<'_>,
         up: &BTreeSet<InstanceId>,
     ) -> LoweringSteps {
-        if !removed.votes {
+        // `all_voters` has not counted one that does not run.
+        if !removed.instance.votes || !removed.runs() {
             return LoweringSteps::default();
         }
         self.voters = self.voters.saturating_sub(1);
@@ -129,7 +130,7 @@ impl LoweredMajority {
         if self.value == previous || voters_up == 0 {
             return LoweringSteps::default();
         }
-        let verb = format!("when {} leaves lower", removed.id);
+        let verb = format!("when {} leaves lower", removed.id());
         let settings = observed_settings(input, service).into_iter();
         let drafts = settings.map(|(setting, _)| set(service, &verb, setting, self.value, Reason::Follows)).collect();
         if voters_up < previous {

@@ -125,7 +125,7 @@ impl Removals<'_, '_> {
         for removed in removed {
             judge_quorum(self.input, service, removed, up, safety);
             up.remove(removed.id());
-            let lowering = majority.remove(self.input, service, removed.instance, up);
+            let lowering = majority.remove(self.input, service, removed, up);
             sequence.one_by_one(lowering.before);
             let kind = StepKind::Roll(removal_roll(self.input, removed, up));
             let draft = StepDraft::new(format!("leave {}", removed.id()), kind, vec![Reason::Undeclared]);

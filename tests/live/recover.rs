@@ -129,7 +129,11 @@ fn any_host_brings_everything_back() {
     assert!(lacks_a_master(&latest), "{}", latest.text());
     until("a new master", Duration::from_mins(5), || {
         latest = plan();
-        !lacks_a_master(&latest)
+        assert!(!latest.stdout.contains("minimum-master-nodes of elasticsearch to 1"), "{}", latest.text());
+        // A plan during the election can read the setting after a node has answered that it has no master.
+        let signs = ["does not serve: it answers 503", "master_not_discovered"];
+        let saw_no_master = signs.iter().any(|sign| latest.stdout.contains(sign));
+        !lacks_a_master(&latest) && !saw_no_master
     });
     latest.expect(0);
     there("sed -i 's/databases 16/databases 17/' logs/cluster.kdl").expect(0);

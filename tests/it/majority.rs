@@ -10,6 +10,7 @@ use serde_json::json;
 use std::path::Path;
 
 const SETTING: &str = "minimum-master-nodes";
+const NO_CHANGE: [u64; 0] = [];
 
 #[derive(Clone, Copy, PartialEq)]
 enum Master {
@@ -60,8 +61,8 @@ fn planned_values(observed: u64, declared: &[Master], removed: &[Master]) -> Vec
 
 #[test]
 fn masters_that_do_not_serve_do_not_lower_the_number() {
-    assert_eq!(planned_values(2, &[Serves, CutOff, CutOff], &[]), [0; 0]);
-    assert_eq!(planned_values(3, &[Serves, Serves, CutOff, CutOff, Stopped], &[]), [0; 0]);
+    assert_eq!(planned_values(2, &[Serves, CutOff, CutOff], &[]), NO_CHANGE);
+    assert_eq!(planned_values(3, &[Serves, Serves, CutOff, CutOff, Stopped], &[]), NO_CHANGE);
 }
 
 #[test]

@@ -40,8 +40,8 @@ fn all_voters(input: &PlanInput<'_>, service: &DesiredService) -> u64 {
 /// lower it: they may be cut off and still vote.
 fn value_for(input: &PlanInput<'_>, service: &DesiredService, up: &BTreeSet<InstanceId>) -> u64 {
     let observed = observed_settings(input, service).into_iter().filter_map(|(_, value)| u64::try_from(value).ok());
-    let reachable = observed.fold(voters_in(input, up), u64::max);
-    majority_of(all_voters(input, service)).min(reachable).max(1)
+    let upper_limit = voters_in(input, up).max(observed.max().unwrap_or(0));
+    majority_of(all_voters(input, service)).min(upper_limit).max(1)
 }
 
 /// The settings that are a majority at the declared version, with their observed values.
@@ -120,7 +120,7 @@ impl LoweredMajority {
         removed: &RemovedInstance<'_>,
         up: &BTreeSet<InstanceId>,
     ) -> LoweringSteps {
-        // `all_voters` has not counted one that does not run.
+        // A voter that does not run is not among `self.voters`.
         if !removed.instance.votes || !removed.runs() {
             return LoweringSteps::default();
         }

@@ -26,6 +26,7 @@ pub(super) struct ConnectionWay {
     pub(super) auth: Option<Credentials>,
     /// The SASL mechanism; `None`: PLAIN.
     pub(super) sasl_mechanism: Option<String>,
+    pub(super) values: SecretValues,
     logins: Vec<LoginLine>,
     /// The names of its secrets, for messages.
     secret_names: String,
@@ -47,15 +48,16 @@ struct LoginLine {
 }
 
 /// Which values of secrets are used.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum SecretValues {
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(super) enum SecretValues {
+    #[default]
     Current,
     /// The previous value of each secret that has one.
     Previous,
 }
 
-/// The ways to connect to an instance, in the order to try them. The second one has the previous values of secrets: an
-/// instance that still runs with those accepts no others.
+/// The ways to connect to an instance. The second one has the previous values of secrets: an instance that still runs
+/// with those accepts no others.
 pub(super) async fn ways(
     platform: &Platform,
     dial: &dyn Dial,
@@ -131,7 +133,7 @@ impl<'a> ConnectionBuilder<'a> {
 
     fn way(&self, connection: &Connection) -> Result<ConnectionWay, ProbeError> {
         let address = connection.address.as_ref().map(|text| self.render(text, "the address")).transpose()?;
-        let mut way = ConnectionWay { address, ..ConnectionWay::default() };
+        let mut way = ConnectionWay { address, values: self.values, ..ConnectionWay::default() };
         if let Some(tls) = connection.tls.as_ref()
             && self.applies(tls.when.as_ref())?
         {

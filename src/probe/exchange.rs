@@ -3,6 +3,7 @@
 use super::answer::{Answer, ProbeError};
 use super::connection::{ConnectionWay, ways};
 use super::dial::{Dial, ExecLimits, ProgramUser};
+use super::rejected_secrets::RejectedSecrets;
 use super::request::ProbeRequest;
 use super::target::ProbedInstance;
 use super::traffic::{CountedStream, Traffic};
@@ -28,6 +29,7 @@ const UNAUTHORIZED: i64 = 401;
 pub(super) struct Exchange<'a> {
     pub(super) platform: &'a Platform,
     pub(super) dial: &'a dyn Dial,
+    pub(super) rejected: &'a RejectedSecrets,
     pub(super) target: ProbedInstance<'a>,
     pub(super) parse: Parse,
     /// The limit of each answer, connection included. A large answer gets more while it arrives.
@@ -43,19 +45,22 @@ impl Exchange<'_> {
     }
 
     async fn send(&self, request: &ProbeRequest, traffic: &Arc<Traffic>) -> Result<Answer, ProbeError> {
-        let Self { platform, dial, target, parse, within } = *self;
+        let Self { platform, dial, rejected, target, parse, within } = *self;
         let deadline = Instant::now() + within;
         let mut work = pin!(async {
             let Some(port) = request.port() else { return exec(dial, target, request, parse, within).await };
             let mut first_error = None;
-            for way in ways(platform, dial, target, port).await? {
+            for way in rejected.put_last(&target.instance.id, ways(platform, dial, target, port).await?) {
                 let address = way.address.as_ref().unwrap_or(&target.host.address);
                 let stream = dial.tcp(&target.host.name, address, port).await?;
                 traffic.connected();
                 let answer = self.exchange_over(&way, stream, request, deadline, traffic).await;
                 match answer.map_err(|error| way.explained(error)) {
-                    // It may still accept the previous value of the secret.
-                    Err(error) if error.is_unknown() => drop(first_error.get_or_insert(error)),
+                    // It may accept the other value of the secret.
+                    Err(error) if error.is_unknown() => {
+                        rejected.note(&target.instance.id, &way);
+                        first_error.get_or_insert(error);
+                    }
                     answer => return answer,
                 }
             }

@@ -29,6 +29,7 @@ mod one_answer;
 mod presented;
 mod questioning;
 mod readers;
+mod rejected_secrets;
 mod reply;
 mod request;
 mod requested;

@@ -33,7 +33,7 @@ pub struct Prober {
 impl Prober {
     /// For the instances of a platform.
     pub fn new(platform: Arc<Platform>, dial: Arc<dyn Dial>) -> Self {
-        Self::with_source(platform, ProbeSource::Network { dial, shared: None })
+        Self::with_source(platform, ProbeSource::Network { dial, rejected: Arc::default(), shared: None })
     }
 
     /// For a test case of a module, which has the answers.

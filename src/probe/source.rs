@@ -4,6 +4,7 @@ use super::answer::{Answer, ProbeError};
 use super::dial::Dial;
 use super::exchange::Exchange;
 use super::given::GivenAnswers;
+use super::rejected_secrets::RejectedSecrets;
 use super::request::ProbeRequest;
 use super::shared_answers::SharedAnswers;
 use super::target::ProbedInstance;
@@ -19,6 +20,8 @@ use std::time::{SystemTime, UNIX_EPOCH};
 pub(super) enum ProbeSource {
     Network {
         dial: Arc<dyn Dial>,
+        /// Shared by all looks.
+        rejected: Arc<RejectedSecrets>,
         /// Answers that several questions of one look need.
         shared: Option<Arc<SharedAnswers>>,
     },
@@ -29,7 +32,9 @@ impl ProbeSource {
     /// The same source for one look, in which questions share answers.
     pub(super) fn for_one_look(&self) -> Self {
         match self {
-            Self::Network { dial, .. } => Self::Network { dial: Arc::clone(dial), shared: Some(Arc::default()) },
+            Self::Network { dial, rejected, .. } => {
+                Self::Network { dial: Arc::clone(dial), rejected: Arc::clone(rejected), shared: Some(Arc::default()) }
+            }
             Self::Case(given) => Self::Case(Arc::clone(given)),
         }
     }
@@ -66,8 +71,9 @@ impl ProbeSource {
         watch: &TrafficWatch,
     ) -> Result<Answer, ProbeError> {
         match self {
-            Self::Network { dial, shared } => {
-                let exchange = Exchange { platform, dial: &**dial, target, parse: probe.parse, within: probe.timeout };
+            Self::Network { dial, rejected, shared } => {
+                let exchange =
+                    Exchange { platform, dial: &**dial, rejected, target, parse: probe.parse, within: probe.timeout };
                 let Some(look) = shared.as_ref().filter(|_| ProbeRequest::only_reads(probe)) else {
                     return exchange.answer(request, watch.get_or_init(Arc::default)).await;
                 };

@@ -10,6 +10,7 @@ use crate::probe::{Prober, Tunnels};
 use crate::remote::Local;
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair, date_time_ymd};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 use tokio_rustls::TlsAcceptor;
@@ -89,6 +90,10 @@ fn tls(called: &str) -> Connection {
 
 /// The answer of the first instance, with these parameters and secrets.
 async fn ready(module: Module, port: u16, params: &[(&str, Value)], secrets: &[(&str, Secret)]) -> Verdict {
+    prober(module, port, params, secrets).ask(&Question::Ready(id(1))).await
+}
+
+fn prober(module: Module, port: u16, params: &[(&str, Value)], secrets: &[(&str, Secret)]) -> Prober {
     let mut platform: Platform = platform_of(module, &[port]);
     for (called, secret) in secrets {
         platform.secrets.insert((*called).to_owned(), secret.clone());
@@ -102,7 +107,7 @@ async fn ready(module: Module, port: u16, params: &[(&str, Value)], secrets: &[(
     instance.context = instance.context.with(&seen.into());
     let local: Arc<dyn crate::remote::Transport> = Arc::new(Local);
     let transports = platform.hosts.keys().map(|host| (host.clone(), Arc::clone(&local))).collect();
-    Prober::new(Arc::new(platform), Arc::new(Tunnels::new(transports))).ask(&Question::Ready(id(1))).await
+    Prober::new(Arc::new(platform), Arc::new(Tunnels::new(transports)))
 }
 
 async fn over_tls(port: u16, called: &str, trusted: &str) -> Verdict {
@@ -224,15 +229,38 @@ async fn http_probes_log_in_and_report_a_rejected_or_missing_password() {
     assert!(verdict.fails() && verdict.says.contains("401"), "{verdict:?}");
 }
 
-#[tokio::test]
-async fn a_token_may_have_any_letters_but_only_one_line() {
+fn secured_by_token() -> Module {
     let scheme = "Bearer".to_owned();
     let auth = Auth { when: None, user: None, secret: name("password"), fallback: None, scheme, mechanism: None };
-    let connection = Connection { address: None, auth: Some(auth), logins: Vec::new(), tls: None };
+    secured(Connection { address: None, auth: Some(auth), logins: Vec::new(), tls: None }, get("status == 200"))
+}
+
+#[tokio::test]
+async fn a_rejected_value_is_sent_again_only_when_the_other_one_is_rejected() {
+    static HAS_CHANGED: AtomicBool = AtomicBool::new(false);
+    static REQUESTS: AtomicUsize = AtomicUsize::new(0);
+    let port = serve(|stream| {
+        REQUESTS.fetch_add(1, Ordering::SeqCst);
+        answers(stream, if HAS_CHANGED.load(Ordering::SeqCst) { "Bearer new" } else { "Bearer old" })
+    })
+    .await;
+    let (params, secrets) = word(Secret::new("lab", "word", "new").with_previous("old"));
+    let prober = prober(secured_by_token(), port, &params, &secrets);
+    for has_changed in [false, true, false] {
+        HAS_CHANGED.store(has_changed, Ordering::SeqCst);
+        for _ in 0..3 {
+            assert!(prober.ask(&Question::Ready(id(1))).await.holds());
+        }
+        assert_eq!(REQUESTS.swap(0, Ordering::SeqCst), 4, "one rejected request and three accepted ones");
+    }
+}
+
+#[tokio::test]
+async fn a_token_may_have_any_letters_but_only_one_line() {
     let port = serve(|stream| answers(stream, "Bearer sésame")).await;
     let ask = async |token: &str| {
         let (params, secrets) = word(Secret::new("lab", "word", token));
-        ready(secured(connection.clone(), get("status == 200")), port, &params, &secrets).await
+        ready(secured_by_token(), port, &params, &secrets).await
     };
     assert!(ask("sésame").await.holds());
     let verdict = ask("sésame\r\nhost: other").await;

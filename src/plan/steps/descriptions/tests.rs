@@ -2,10 +2,10 @@
 
 use crate::check::check;
 use crate::desired::{Description, DescriptionOrigin, Platform};
-use crate::inventory::{Hold, HoldKind, Inventory};
+use crate::inventory::{Hold, HoldKind, Inventory, NotObserved, Observation};
 use crate::model::{Digest, OnChange};
-use crate::plan::tests::world::{RoleSpec, at, converged, empty, id, kill, module, of, platform_of};
-use crate::plan::{Plan, PlanInput, PlanOptions, StepKind, plan};
+use crate::plan::tests::world::{RoleSpec, at, converged, empty, host, id, kill, module, of, platform_of};
+use crate::plan::{Outcome, Plan, PlanInput, PlanOptions, StepKind, plan};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -80,6 +80,26 @@ fn a_deleted_host_is_named_until_a_run_has_reached_its_end() {
     let says = "node3 is no longer declared, and may still run app;";
     assert!(plan.warnings.iter().any(|warning| warning.message.starts_with(says)), "{:?}", plan.warnings);
     assert!(!describes_first(&plan));
+}
+
+#[test]
+fn a_host_that_loses_its_roles_must_be_observed_until_that_is_applied() {
+    let (mut platform, mut inventory) = (described(&HOSTS[..2], "first"), applied(&HOSTS[..2]));
+    let mut idle = described(&HOSTS, "first").hosts[&host("node3")].clone();
+    idle.idle = true;
+    platform.hosts.insert(host("node3"), idle);
+    inventory.hosts.insert(host("node3"), Observation::Unseen(NotObserved { why: "no route".to_owned() }));
+    let refused = checked(&platform, &inventory);
+    assert_eq!(refused.outcome(), Outcome::Unobserved);
+    assert!(refused.refusals[0].help.ends_with("delete node3 from `hosts`"), "{:?}", refused.refusals);
+
+    let without = PlanOptions { without: [host("node3")].into(), ..PlanOptions::default() };
+    assert!(plan(&PlanInput { platform: &platform, inventory: &inventory, options: &without }).0.applyable());
+
+    for name in &HOSTS[..2] {
+        at(&mut inventory, name).description = platform.description.as_ref().map(|one| one.record.clone());
+    }
+    assert!(checked(&platform, &inventory).applyable());
 }
 
 #[test]

@@ -47,6 +47,13 @@ impl Texts {
         texts
     }
 
+    /// The built-in modules, as the files of a folder `modules`.
+    pub(crate) fn shipped_modules() -> Self {
+        let mut texts = Self::default();
+        texts.add(&Path::new(env!("CARGO_MANIFEST_DIR")).join("modules"), "modules/");
+        texts
+    }
+
     fn add(&mut self, folder: &Path, prefix: &str) {
         for entry in fs::read_dir(folder).expect("a folder") {
             let path = entry.expect("an entry").path();

@@ -5,14 +5,14 @@ use crate::scenarios::{converged, platform_of};
 use es_cluster::desired::Platform;
 use es_cluster::inventory::{Observation, ProcessObservation, Verdict};
 use es_cluster::model::Name;
-use es_cluster::plan::{PlanInput, PlanOptions, StepKind, plan};
+use es_cluster::plan::{Plan, PlanInput, PlanOptions, Refusal, Step, StepKind, plan};
 use serde_json::json;
-use std::path::Path;
+use std::sync::LazyLock;
 
 const SETTING: &str = "minimum-master-nodes";
 const NO_CHANGE: [u64; 0] = [];
 
-#[derive(Clone, Copy, PartialEq)]
+#[derive(Debug, Clone, Copy, PartialEq)]
 enum Master {
     Serves,
     /// It runs, and does not serve.
@@ -21,9 +21,11 @@ enum Master {
 }
 use Master::{CutOff, Serves, Stopped};
 
+/// With one to five masters.
+static PLATFORMS: LazyLock<[Platform; 5]> = LazyLock::new(|| [1, 2, 3, 4, 5].map(platform));
+
 fn platform(masters: usize) -> Platform {
-    let shipped = Texts::below(&Path::new(env!("CARGO_MANIFEST_DIR")).join("modules"));
-    let texts = Texts(shipped.0.into_iter().map(|(path, bytes)| (format!("modules/{path}"), bytes)).collect());
+    let texts = Texts::shipped_modules();
     let cluster = format!(
         r#"cluster "logs" {{ supervisor "supervisord"; }}
         versions {{ supervisord "4.3.0"; jdk "11.0.13"; elasticsearch "6.7.0"; }}
@@ -33,10 +35,9 @@ fn platform(masters: usize) -> Platform {
     platform_of(&texts, &cluster)
 }
 
-/// The values that a plan sets, in order.
-fn planned_values(observed: u64, declared: &[Master], removed: &[Master]) -> Vec<u64> {
-    let (before, mut after) = (platform(declared.len() + removed.len()), platform(declared.len()));
-    let mut inventory = converged(&before);
+fn planned(observed: u64, declared: &[Master], removed: &[Master]) -> Plan {
+    let (before, mut after) = (&PLATFORMS[declared.len() + removed.len() - 1], PLATFORMS[declared.len() - 1].clone());
+    let mut inventory = converged(before);
     let service = inventory.services.values_mut().next().expect("a service");
     service.settings.insert(Name::new(SETTING).expect("a name"), Ok(json!(observed)));
     for ((id, instance), &state) in before.declared.iter().zip(declared.iter().chain(removed)) {
@@ -51,12 +52,68 @@ fn planned_values(observed: u64, declared: &[Master], removed: &[Master]) -> Vec
             after.removed.insert(id.clone(), instance.clone());
         }
     }
-    let (plan, _) = plan(&PlanInput { platform: &after, inventory: &inventory, options: &PlanOptions::default() });
-    let values = plan.steps.iter().filter_map(|step| match &step.kind {
+    plan(&PlanInput { platform: &after, inventory: &inventory, options: &PlanOptions::default() }).0
+}
+
+fn value_set_by(step: &Step) -> Option<u64> {
+    match &step.kind {
         StepKind::Repair { setting, value, .. } if setting.as_str() == SETTING => value.as_u64(),
         _ => None,
-    });
-    values.collect()
+    }
+}
+
+/// The values that a plan sets, in order.
+fn planned_values(observed: u64, declared: &[Master], removed: &[Master]) -> Vec<u64> {
+    planned(observed, declared, removed).steps.iter().filter_map(value_set_by).collect()
+}
+
+/// Every way in which so many masters can run, apart from their order.
+fn all_states(masters: usize) -> impl Iterator<Item = Vec<Master>> {
+    (0..=masters).flat_map(move |serving| {
+        (0..=masters - serving).map(move |cut_off| {
+            [vec![Serves; serving], vec![CutOff; cut_off], vec![Stopped; masters - serving - cut_off]].concat()
+        })
+    })
+}
+
+/// Follows the plan for a cluster that begins with the right number. Returns `false` for a plan that is refused
+/// because the masters that stay would have no majority.
+fn follow_plan(declared: &[Master], removed: &[Master]) -> bool {
+    let majority_of = |masters: usize| masters as u64 / 2 + 1;
+    let mut number = majority_of(declared.len() + removed.len());
+    let plan = planned(number, declared, removed);
+    if plan.refusals.iter().any(|refusal| refusal.name.as_str() == Refusal::QUORUM_OUTAGE) {
+        return false;
+    }
+    // The plan brings up all declared masters.
+    let running_after = |steps: &[Step]| -> Vec<Master> {
+        let has_left = |host: usize| steps.iter().any(|step| step.id.0 == format!("leave elasticsearch@node{host}"));
+        let remaining =
+            (declared.len() + 1..).zip(removed).filter(|(host, state)| **state != Stopped && !has_left(*host));
+        remaining.map(|(_, state)| *state).chain(vec![Serves; declared.len()]).collect()
+    };
+    for (index, step) in plan.steps.iter().enumerate() {
+        let Some(value) = value_set_by(step) else { continue };
+        // The number falls one step early if the masters that serve after that step could not set it.
+        let after_next = running_after(plan.steps.get(..index + 2).unwrap_or(&plan.steps));
+        let is_last_chance = (after_next.iter().filter(|state| **state == Serves).count() as u64) < number;
+        let voters = if is_last_chance { after_next } else { running_after(&plan.steps[..index]) };
+        assert!(value >= majority_of(voters.len()), "{declared:?}, {removed:?}: {} sets {value}", step.id.0);
+        number = value;
+    }
+    assert_eq!(number, majority_of(declared.len()), "{declared:?}, {removed:?}: the number at the end");
+    true
+}
+
+#[test]
+fn no_plan_for_up_to_five_masters_lets_half_of_them_elect() {
+    let mut followed = 0;
+    for declared in (1..=5).flat_map(all_states) {
+        for removed in (0..=5 - declared.len()).flat_map(all_states) {
+            followed += usize::from(follow_plan(&declared, &removed));
+        }
+    }
+    assert!(followed >= 200, "only {followed} plans were followed");
 }
 
 #[test]

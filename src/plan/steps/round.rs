@@ -77,7 +77,7 @@ struct RoundPlanner<'p, 'a> {
     partial: BTreeSet<ServiceName>,
     /// Services with steps.
     changed: BTreeSet<ServiceName>,
-    /// Services that are down: their settings are set once an instance is up.
+    /// Services without a declared instance that is up. Their settings are set once they have one.
     without_settings: BTreeSet<ServiceName>,
 }
 
@@ -85,13 +85,12 @@ impl<'a> RoundPlanner<'_, 'a> {
     /// Sets the settings of all services that are up, before anything is rolled.
     fn set_settings(&mut self) {
         for (name, service) in &self.known.input.platform.services {
-            let is_selected = self.known.of_service(service).any(|facts| self.known.selects(facts));
-            let up = self.known.up(service);
-            if is_selected && up.is_empty() {
-                self.without_settings.insert(name.clone());
+            if !self.known.of_service(service).any(|facts| self.known.selects(facts)) {
+                continue;
             }
-            let has_declared_up = self.known.of_service(service).any(Facts::is_up);
-            if is_selected && has_declared_up && settings::add(self.known, service, &up, &mut self.sequence) {
+            if !self.known.of_service(service).any(Facts::is_up) {
+                self.without_settings.insert(name.clone());
+            } else if settings::add(self.known, service, &self.known.up(service), &mut self.sequence) {
                 self.changed.insert(name.clone());
             }
         }
@@ -265,9 +264,9 @@ fn start(service: &mut Service<'_, '_>) -> bool {
     service.start()
 }
 
-/// Sets the settings of a service that was down, as soon as an instance is up. Returns whether there are any.
+/// Sets the settings of a service that was down, as soon as a declared instance is up. Returns whether there are any.
 fn set_late_settings(service: &mut Service<'_, '_>, without_settings: &mut BTreeSet<ServiceName>) -> bool {
-    !service.up.is_empty()
+    service.instances().any(|facts| service.up.contains(facts.id()))
         && without_settings.remove(&service.declared.name)
         && settings::add(service.known, service.declared, &service.up, service.sequence)
 }

@@ -11,13 +11,11 @@ use es_cluster::model::Name;
 use es_cluster::plan::{Plan, PlanInput, PlanOptions, Request, Step, StepKind, Wave, plan};
 use es_cluster::render::{self, Format, RolePlaces, ShownPlan, TextOptions};
 use serde_json::json;
-use std::path::Path;
 
 const WEEK: i64 = 604_800_000;
 
 fn brokers(role: &str) -> Platform {
-    let shipped = Texts::below(&Path::new(env!("CARGO_MANIFEST_DIR")).join("modules"));
-    let texts = Texts(shipped.0.into_iter().map(|(path, bytes)| (format!("modules/{path}"), bytes)).collect());
+    let texts = Texts::shipped_modules();
     let cluster = format!(
         r#"cluster "logs" {{ supervisor "supervisord"; }}
         versions {{ supervisord "4.3.0"; jdk "17.0.9"; kafka "4.4.0"; }}

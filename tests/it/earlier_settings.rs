@@ -38,8 +38,7 @@ const TEMPLATE: &str = "{% if mode %}mode={{ mode }}\n{% endif %}{% if protocol 
 
 /// The modules of this repository, and a store with these rules.
 fn modules(rules: &str) -> Texts {
-    let shipped = Texts::below(&Path::new(env!("CARGO_MANIFEST_DIR")).join("modules"));
-    let mut texts = Texts(shipped.0.into_iter().map(|(path, bytes)| (format!("modules/{path}"), bytes)).collect());
+    let mut texts = Texts::shipped_modules();
     texts.0.insert("modules/store.kdl".to_owned(), STORE.replace("RULES", rules).into_bytes());
     texts.0.insert("modules/store/store.properties".to_owned(), TEMPLATE.into());
     texts

@@ -7,7 +7,6 @@ use es_cluster::inventory::{Inventory, Verdict};
 use es_cluster::model::Name;
 use es_cluster::plan::{Plan, PlanInput, PlanOptions, Request, plan};
 use serde_json::{Value, json};
-use std::path::Path;
 
 const STORE: &str = r#"module "store" {
     doc "A store."
@@ -28,8 +27,7 @@ const STORE: &str = r#"module "store" {
 const FAILS: &str = "version_below(host.name, '1.0.0')";
 
 fn store(version: &str, process: &str, rules: &str) -> Platform {
-    let shipped = Texts::below(&Path::new(env!("CARGO_MANIFEST_DIR")).join("modules"));
-    let mut texts = Texts(shipped.0.into_iter().map(|(path, bytes)| (format!("modules/{path}"), bytes)).collect());
+    let mut texts = Texts::shipped_modules();
     let module = STORE.replace("PROCESS", process).replace("RULES", rules).replace("FAILS", FAILS);
     texts.0.insert("modules/store.kdl".to_owned(), module.into_bytes());
     let cluster = format!(

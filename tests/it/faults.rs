@@ -16,7 +16,6 @@ use es_cluster::render;
 use es_cluster::sim::{Behaviour, Effect, SimCluster};
 use serde_json::Value;
 use std::collections::BTreeSet;
-use std::path::Path;
 use std::sync::{Arc, Mutex};
 
 const STORE: &str = r#"module "store" {
@@ -37,8 +36,7 @@ const STORE: &str = r#"module "store" {
 }"#;
 
 fn store(size: u32) -> Platform {
-    let shipped = Texts::below(&Path::new(env!("CARGO_MANIFEST_DIR")).join("modules"));
-    let mut texts = Texts(shipped.0.into_iter().map(|(path, bytes)| (format!("modules/{path}"), bytes)).collect());
+    let mut texts = Texts::shipped_modules();
     texts.0.insert("modules/store.kdl".to_owned(), STORE.into());
     let cluster = format!(
         r#"cluster "faults" {{ supervisor "supervisord"; }}

@@ -9,14 +9,10 @@ use es_cluster::inventory::Observation;
 use es_cluster::model::{HostName, InstanceId};
 use es_cluster::plan::{PlanInput, PlanOptions, plan};
 use std::fs;
-use std::path::Path;
 
 /// The shipped modules, and a user's module whose parameters have the names of the words for ids.
 pub(crate) fn modules() -> Texts {
-    let mut texts = Texts::default();
-    for (path, text) in Texts::below(&Path::new(env!("CARGO_MANIFEST_DIR")).join("modules")).0 {
-        texts.0.insert(format!("modules/{path}"), text);
-    }
+    let mut texts = Texts::shipped_modules();
     let own = "module \"own\" {\n params {\n id type=\"text\"\n first-id type=\"int\" default=5\n }\n \
                files { \"own.conf\" content=\"{{ id }} {{ first_id }} {{ instance.ordinal }}\\n\" on-change=\"restart\"; }\n \
                process { command \"/bin/sleep\" \"600\"; stop signal=\"TERM\" within=\"5s\"; }\n}\n";

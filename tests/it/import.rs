@@ -74,10 +74,7 @@ fn imported() -> String {
 /// refused, and nothing else is done.
 #[test]
 fn the_plan_of_the_example_on_fresh_hosts_is_what_an_operator_expects() {
-    let mut texts = Texts::default();
-    for (path, text) in Texts::below(&Path::new(env!("CARGO_MANIFEST_DIR")).join("modules")).0 {
-        texts.0.insert(format!("modules/{path}"), text);
-    }
+    let texts = Texts::shipped_modules();
     // Elasticsearch does not start as root.
     let with_user = imported().replacen("supervisor \"systemd\"", "supervisor \"systemd\"\nuser \"logs\"", 1);
     let platform = scenarios::platform_of(&texts, &with_user);

@@ -11,7 +11,6 @@ use es_cluster::render::compare;
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
 
 const CLUSTER: &str = r#"
 cluster "restarts" { supervisor "supervisord"; }
@@ -19,12 +18,6 @@ versions { supervisord "4.3.0"; store "1.0.0"; }
 hosts { "node[1-2]" address="10.0.0.[1-2]"; }
 roles { store on="node[1-2]"; }
 "#;
-
-/// The modules of this repository.
-fn shipped() -> Texts {
-    let folder = Texts::below(&Path::new(env!("CARGO_MANIFEST_DIR")).join("modules"));
-    Texts(folder.0.into_iter().map(|(path, bytes)| (format!("modules/{path}"), bytes)).collect())
-}
 
 /// A module with one file, whose text is the template.
 fn texts(file: &str, format: &str, template: &str) -> Texts {
@@ -37,7 +30,7 @@ fn texts(file: &str, format: &str, template: &str) -> Texts {
     rolling {{ max-unavailable 1; }}
 }}"#
     );
-    let mut texts = shipped();
+    let mut texts = Texts::shipped_modules();
     texts.0.retain(|path, _| path.starts_with("modules/supervisord") || path.starts_with("modules/systemd"));
     texts.0.insert("modules/store.kdl".to_owned(), module.into_bytes());
     texts.0.insert(format!("modules/store/{file}"), template.as_bytes().to_vec());
@@ -152,7 +145,7 @@ proptest! {
 
 /// The shipped modules with other comments and blank lines, and with the settings of each file in another order.
 fn reworded() -> Texts {
-    let mut texts = shipped();
+    let mut texts = Texts::shipped_modules();
     for (path, bytes) in &mut texts.0 {
         let known = [".properties", ".yml", ".yaml", ".cfg", "redis.conf", ".options"];
         if known.iter().any(|ending| path.ends_with(ending)) {
@@ -168,7 +161,7 @@ fn reworded_templates_restart_nothing() {
     let cluster = crate::effects::CLUSTER.to_owned()
         + "zookeeper on=\"node[1-3]\"; kafka on=\"node[1-3]\"; elasticsearch on=\"node[1-3]\"; kibana on=\"node1\"\n\
            redis on=\"node[1-3]\"; filebeat on=\"node[1-3]\"; elastalert on=\"node1\"; opensearch on=\"node[4-6]\"\n}\n";
-    let texts = shipped();
+    let texts = Texts::shipped_modules();
     let inventory = by_an_earlier_release(converged(&platform_of(&texts, &cluster)));
     let same = planned(platform_of(&texts, &cluster), &inventory);
     assert_eq!(same.steps, [], "an update of es_cluster alone changes nothing: {:#?}", same.changes);
@@ -241,7 +234,7 @@ roles {{
 }}
 "#
     );
-    platform_of(&shipped(), &cluster)
+    platform_of(&Texts::shipped_modules(), &cluster)
 }
 
 /// The roles whose instances restart in a plan, and by the comparison of the two files.

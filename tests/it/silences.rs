@@ -9,7 +9,6 @@ use es_cluster::model::InstanceId;
 use es_cluster::sim::{Behaviour, Crash, Effect, FaultTime, Faults, GenerationFault, SimCluster, Traced};
 use std::collections::BTreeMap;
 use std::ops::Range;
-use std::path::Path;
 use std::time::Duration;
 
 const STORE: &str = r#"module "store" {
@@ -31,8 +30,7 @@ const PAGER: &str = r#"module "pager" {
 
 /// A store on three hosts, and a service that sends alerts on two of them.
 pub(crate) fn with_pager(size: u32) -> Platform {
-    let shipped = Texts::below(&Path::new(env!("CARGO_MANIFEST_DIR")).join("modules"));
-    let mut texts = Texts(shipped.0.into_iter().map(|(path, bytes)| (format!("modules/{path}"), bytes)).collect());
+    let mut texts = Texts::shipped_modules();
     texts.0.insert("modules/store.kdl".to_owned(), STORE.into());
     texts.0.insert("modules/pager.kdl".to_owned(), PAGER.into());
     let cluster = format!(

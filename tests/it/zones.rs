@@ -11,13 +11,9 @@ use es_cluster::plan::{Plan, PlanInput, PlanOptions, Request, StepKind, Target, 
 use es_cluster::probe::{GivenAnswers, Prober, judge_zone_losses};
 use es_cluster::render::{self, Status};
 use serde_json::{Value, json};
-use std::path::Path;
 use std::sync::{Arc, LazyLock};
 
-static SHIPPED: LazyLock<Texts> = LazyLock::new(|| {
-    let shipped = Texts::below(&Path::new(env!("CARGO_MANIFEST_DIR")).join("modules"));
-    Texts(shipped.0.into_iter().map(|(path, bytes)| (format!("modules/{path}"), bytes)).collect())
-});
+static SHIPPED: LazyLock<Texts> = LazyLock::new(Texts::shipped_modules);
 
 const SEARCH: &str = r#"opensearch on="node[1-4]""#;
 

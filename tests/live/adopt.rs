@@ -3,7 +3,7 @@
 
 use crate::by_hand::{ByHand, Ensemble};
 use crate::canary::redis;
-use crate::lab::{Lab, alive, signal, until};
+use crate::lab::{Lab, alive, in_one_line, signal, until};
 use crate::look;
 use std::fs;
 use std::time::Duration;
@@ -75,7 +75,7 @@ fn hand_started_services_are_adopted_with_one_restart_and_all_data() {
     // folder out.
     lab.edit("data-log-dir", "// data-log-dir");
     let refused = lab.esplan(&[]).text();
-    let words = refused.split_whitespace().collect::<Vec<_>>().join(" ");
+    let words = in_one_line(&refused);
     assert!(words.contains("part of its data is in"), "{refused}");
     lab.edit("// data-log-dir", "data-log-dir");
 

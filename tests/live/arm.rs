@@ -1,6 +1,6 @@
 //! One platform with an x86 host and an emulated ARM host.
 
-use crate::lab::Lab;
+use crate::lab::{Lab, in_one_line};
 use crate::machines::Machines;
 use std::fs;
 use std::io::{Read as _, Write as _};
@@ -35,7 +35,7 @@ fn an_arm_host_is_refused_with_x86_software_and_runs_its_own() {
     lab.esplan(&["lock"]).expect(0);
     let refused = lab.esapply(&[]).expect(7).text();
     println!("{refused}");
-    let refused = refused.split_whitespace().collect::<Vec<_>>().join(" ");
+    let refused = in_one_line(&refused);
     let message = "node2: the processor is aarch64; memcached 1.6.18 has programs only for x86_64";
     assert!(refused.contains(message) && refused.contains("write `processor=\"aarch64\"`"), "{refused}");
     assert!(!lab.prefix("node1").exists() && !lab.prefix("node2").exists(), "nothing is written");

@@ -2,7 +2,7 @@
 
 use crate::flow_support::provide_collector;
 use crate::ingest_build::provide_ingest_build;
-use crate::lab::{Lab, until};
+use crate::lab::{Lab, in_one_line, until};
 use crate::secured::ca;
 use crate::secured_search::{CA, OPS, PATIENCE, SearchClient, TLS, write_files};
 use serde_json::{Value, json};
@@ -93,11 +93,6 @@ fn words(day: i32, line: u32) -> String {
         format!("{:016x}", hasher.finish())
     };
     (0..45).map(word).collect::<Vec<_>>().join(" ")
-}
-
-/// The output with one blank between all words.
-pub fn in_one_line(text: &str) -> String {
-    text.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
 /// A value of a service in the JSON of `esplan status`.

@@ -2,7 +2,7 @@
 //! (`fixtures/stand-ins/elasticsearch`).
 
 use crate::by_hand::ByHand;
-use crate::lab::{Lab, until};
+use crate::lab::{Lab, in_one_line, until};
 use crate::look;
 use crate::secured::{ca, certify};
 use serde_json::{Value, json};
@@ -56,7 +56,7 @@ fn a_cluster_goes_from_7_to_8_and_9() {
     lab.edit("8.19.8", "9.2.4");
     lab.esplan(&["lock"]).expect(0);
     let refused = lab.esplan(&["--detailed-exitcode"]).text();
-    let words = refused.split_whitespace().collect::<Vec<_>>().join(" ");
+    let words = in_one_line(&refused);
     assert!(words.contains(".history: made by a version") && words.contains("PUT /INDEX/_block/write"), "{refused}");
     put(&lab, "/.history/_block/write", &json!({}));
     lab.esapply(&[]).expect(0);

@@ -1,6 +1,6 @@
 //! The module of the tutorial in `docs/modules.md`, on real members.
 
-use crate::lab::{Lab, until};
+use crate::lab::{Lab, in_one_line, until};
 use data_encoding::BASE64;
 use serde_json::{Value, json};
 use std::fs;
@@ -86,7 +86,7 @@ fn assert_shown_in_tutorial(text: &str, verb: &str) {
 #[track_caller]
 fn assert_refused(lab: &Lab, says: &str) {
     let plan = lab.esplan(&[]);
-    let words = plan.text().split_whitespace().collect::<Vec<_>>().join(" ");
+    let words = in_one_line(&plan.text());
     assert!(plan.code != 0 && words.contains(says), "{}", plan.text());
 }
 

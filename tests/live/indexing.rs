@@ -2,7 +2,7 @@
 
 use crate::flow_support::{INDICES, append, documents, log_folder, provide_collector};
 use crate::ingest_build::provide_ingest_build;
-use crate::lab::{Lab, until};
+use crate::lab::{Lab, in_one_line, until};
 use crate::secured::ca;
 use crate::secured_search::{CA, OPS, PATIENCE, SMALL, SearchClient, TLS, write_files};
 use serde_json::{Value, json};
@@ -142,7 +142,7 @@ fn a_refused_message_is_named_and_set_aside(log: &IndexedLog) {
     log.write(&json!({"case": "refused", "status": "quetzal", "time": rfc_3339(yesterday)}));
     let mut status = String::new();
     until("a stalled partition", PATIENCE, || {
-        status = log.lab.esplan(&["status"]).text().split_whitespace().collect::<Vec<_>>().join(" ");
+        status = in_one_line(&log.lab.esplan(&["status"]).text());
         status.contains("at offset")
     });
     assert!(status.contains("esapply run set-aside"), "{status}");

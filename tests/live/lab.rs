@@ -58,6 +58,11 @@ impl Ran {
     }
 }
 
+/// Output with one blank between all words: the programs wrap their messages.
+pub fn in_one_line(text: &str) -> String {
+    text.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
 /// A cluster on sandbox hosts, or on machines that are reached over SSH.
 pub struct Lab {
     /// Whether the programs print their short form. Otherwise they get `-v`: most tests ask for single actions and instances.

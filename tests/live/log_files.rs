@@ -1,6 +1,7 @@
 //! Files as applications write them, their account, and lines that are indexed again.
 
 use crate::file_platform::{FilePlatform, numbered};
+use crate::lab::in_one_line;
 use serde_json::json;
 use std::fs;
 use std::os::unix::fs::{PermissionsExt as _, symlink};
@@ -31,7 +32,7 @@ fn the_first_plan_says_what_each_source_reads(platform: &FilePlatform) {
     platform.append("app/first.log", "first\n");
     let set_mode = |mode| fs::set_permissions(platform.folder.join(private), fs::Permissions::from_mode(mode));
     set_mode(0o640).expect("a mode");
-    let plan = platform.lab.esplan(&[]).expect(0).text().split_whitespace().collect::<Vec<_>>().join(" ");
+    let plan = in_one_line(&platform.lab.esplan(&[]).expect(0).text());
     let said =
         ["\"app\" matches 1 file with 6 bytes", "\"typo\" matches no file", "names a folder", "has a comma", private];
     for text in said {

@@ -2,7 +2,7 @@
 //! Kafka's own tool.
 
 use crate::elasticsearch::{HASH, PASSWORD, SECRETS};
-use crate::lab::Lab;
+use crate::lab::{Lab, in_one_line};
 use crate::secured::{ca, certify};
 use serde_json::{Value, json};
 use std::fs;
@@ -63,7 +63,7 @@ fn request(lab: &Lab, method: &str, path: &str, body: Option<Value>) -> Value {
 fn shown(lab: &Lab, args: &[&str], code: i32) -> String {
     let text = lab.esplan(args).expect(code).text();
     println!("{text}");
-    text.split_whitespace().collect::<Vec<_>>().join(" ")
+    in_one_line(&text)
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Real Kafka: an adoption deletes no message, and a plan that deletes some says how many.
 
 use crate::by_hand::ByHand;
-use crate::lab::{Lab, until};
+use crate::lab::{Lab, in_one_line, until};
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -59,7 +59,7 @@ fn write_100_messages(by_hand: &ByHand, address: &str) {
 
 /// The plan, with one blank between all words.
 fn plan(lab: &Lab) -> String {
-    lab.esplan(&ONE_BROKER).text().split_whitespace().collect::<Vec<_>>().join(" ")
+    in_one_line(&lab.esplan(&ONE_BROKER).text())
 }
 
 /// Messages become older than a limit of seconds, and a busy broker may answer too late for one plan.

@@ -2,7 +2,7 @@
 //! In each hop the controller is killed twice.
 
 use crate::canary::journals;
-use crate::lab::{Lab, signal, until};
+use crate::lab::{Lab, in_one_line, signal, until};
 use crate::load::{Load, Watched};
 use crate::look::http;
 use crate::reindex::{CLUSTER, provide_reindex};
@@ -121,7 +121,7 @@ fn refused(lab: &Lab, from: &str, to: &str, reasons: &[&str]) {
     lab.edit(from, to);
     lab.esplan(&["lock"]).expect(0);
     let said = lab.esplan(&[]).expect(7).text();
-    let said = said.split_whitespace().collect::<Vec<_>>().join(" ");
+    let said = in_one_line(&said);
     for reason in reasons {
         assert!(said.contains(reason), "{reason}: {said}");
     }

@@ -1,6 +1,6 @@
 //! Real OpenSearch with indices and settings that es_cluster did not make.
 
-use crate::lab::{Lab, alive, signal, until};
+use crate::lab::{Lab, alive, in_one_line, signal, until};
 use crate::look;
 use serde_json::{Value, json};
 use std::fs::{self, File};
@@ -48,7 +48,7 @@ fn set_transient(lab: &Lab, settings: &Value) {
 #[track_caller]
 fn assert_has(text: &str, parts: &[&str]) {
     println!("{text}");
-    let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
+    let text = in_one_line(text);
     for part in parts {
         assert!(text.contains(part), "`{part}` is missing");
     }

@@ -1,7 +1,7 @@
 //! A real web server behind TLS with a private CA. It is asked only if its certificate is valid, the certificate is renewed
 //! without a dropped connection, and each fault of a certificate has its own message.
 
-use crate::lab::Lab;
+use crate::lab::{Lab, in_one_line};
 use crate::secrets::only_the_description;
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair, KeyUsagePurpose};
 use std::fs;
@@ -76,7 +76,7 @@ fn a_tls_server_is_probed_only_if_its_certificate_is_valid() {
     trust(&lab, &[&second]);
     let refused = lab.esapply(&[]).expect(7).text();
     // Lines are broken where the terminal ends.
-    let words = refused.split_whitespace().collect::<Vec<_>>().join(" ");
+    let words = in_one_line(&refused);
     assert!(words.contains("(unasked)") && words.contains("is signed by a CA that `ca` does not contain"), "{refused}");
 
     // A new CA replaces the old one while both are trusted: one reload after the other.

@@ -5,7 +5,7 @@ use crate::flow_support::{
     Ask, INDICES, LineCount, LineWriter, WrittenLines, await_lines, count_lines, provide_collector,
 };
 use crate::ingest_build::provide_ingest_build;
-use crate::lab::{Lab, Ran, alive, until};
+use crate::lab::{Lab, Ran, alive, in_one_line, until};
 use crate::machines::Machines;
 use crate::running::watch_closed_port;
 use crate::secured_search::{PATIENCE, SMALL, administrator};
@@ -27,7 +27,7 @@ const BROKERS: &str = r#"kafka "broker" on="node[2-4]" {
 
 /// Whether the first plan of a command was refused because a service answered too late. Nothing was changed then.
 fn is_refused_for_a_late_answer(ran: &Ran) -> bool {
-    let unwrapped = Vec::from_iter(ran.text().split_whitespace()).join(" ");
+    let unwrapped = in_one_line(&ran.text());
     let mut refusals = unwrapped.split("refused: ").skip(1);
     ran.code == 7 && !unwrapped.contains("planning again") && refusals.any(|refusal| refusal.contains("answer within"))
 }

@@ -2,7 +2,7 @@
 //! supervisors, units that systemd gives up on, and boots.
 
 use crate::checks::Checks;
-use crate::lab::{Lab, Ran, until};
+use crate::lab::{Lab, Ran, in_one_line, until};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -275,7 +275,7 @@ fn refused_without_root(booted: &Booted) {
     booted.lab.edit(" sudo=#true", "");
     let refused = booted.lab.esplan(&[]).expect(7).text();
     // Lines are broken where the terminal ends.
-    let words = refused.split_whitespace().collect::<Vec<_>>().join(" ");
+    let words = in_one_line(&refused);
     assert!(words.contains("only root can write systemd units"), "{refused}");
 }
 

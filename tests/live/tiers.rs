@@ -1,7 +1,7 @@
 //! Real OpenSearch with hot and warm nodes, behind a real Kafka.
 
-use crate::capacity::{in_one_line, index_of, secured_platform, status_value, write_day};
-use crate::lab::{Lab, until};
+use crate::capacity::{index_of, secured_platform, status_value, write_day};
+use crate::lab::{Lab, in_one_line, until};
 use crate::secured_search::{OPS, PATIENCE, SMALL, SearchClient, TLS};
 use std::collections::BTreeSet;
 

@@ -3,7 +3,7 @@
 
 use crate::flow_support::{LineWriter, append, log_folder, provide_collector};
 use crate::ingest_build::provide_ingest_build;
-use crate::lab::{Lab, signal, until};
+use crate::lab::{Lab, in_one_line, signal, until};
 use crate::look;
 use crate::machines::Machines;
 use crate::metrics::provide_prometheus;
@@ -167,7 +167,7 @@ impl Platform {
         until("two errors", PATIENCE, || lab.esplan(&["lines", "level:ERROR"]).stdout.lines().count() == 2);
         self.declare_alerts_and_short_certificates();
         let assert_history_in_plan = || {
-            let plan = lab.esplan(&[]).expect(0).text().split_whitespace().collect::<Vec<_>>().join(" ");
+            let plan = in_one_line(&lab.esplan(&[]).expect(0).text());
             let history = "alert ManyErrors would have fired 0 times in the last 7d; lines that match: 2";
             assert!(plan.contains(history), "{plan}");
         };

@@ -1,6 +1,6 @@
 //! Software in the layout of its vendor's package, run by units of systemd, is adopted: `fixtures/packaged` installs it.
 
-use crate::lab::until;
+use crate::lab::{in_one_line, until};
 use crate::load::{Load, Watched};
 use crate::look;
 use crate::systemd::Booted;
@@ -84,7 +84,7 @@ impl Packaged {
         let (units, pids) = (self.on_each_host(booted, describe), self.pids_of_unit(booted));
         booted.lab.edit(working, broken);
         let failed = booted.lab.esapply(&["--only", self.role]).expect(4).text();
-        let words = failed.split_whitespace().collect::<Vec<_>>().join(" ");
+        let words = in_one_line(&failed);
         assert!(words.contains(&format!("rolled back to its unit {} and is healthy again", self.unit)), "{failed}");
         assert_eq!(self.on_each_host(booted, describe), units);
         let restarted = self.pids_of_unit(booted).into_iter().zip(pids).filter(|(now, before)| now != before);

@@ -2,7 +2,7 @@
 //! platform can get another user.
 
 use crate::canary::redis;
-use crate::lab::{Lab, Ran, alive, signal, until};
+use crate::lab::{Lab, Ran, alive, in_one_line, signal, until};
 use crate::machines::Machines;
 use std::fs;
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
@@ -259,7 +259,7 @@ fn applied_without_root(name: &str, text: &str, hosts: u8) -> Lab {
 /// Follows the help of the refusal, which is for this host.
 fn move_to_root(lab: &Lab, host: &str) {
     let machines = lab.machines.as_ref().expect("machines");
-    let refused = lab.esapply(&[]).expect(7).text().split_whitespace().collect::<Vec<_>>().join(" ");
+    let refused = in_one_line(&lab.esapply(&[]).expect(7).text());
     let advised = |program: &str| refused.split('`').find_map(|text| text.strip_prefix(program)).expect(&refused);
     let supervisord = lab.process(host, advised("kill ").parse().expect("a process id"));
     signal(supervisord, "TERM");

@@ -150,6 +150,9 @@ fn after_an_upgrade_from_debians_versions_an_alert_is_sent_once() {
     });
     assert_eq!(webhook.heard(), BTreeSet::new(), "the upgrade raises no alert");
     only_the_alert_without_a_silence_is_sent_and_only_once(&lab, &webhook);
+    let id = amtool(&lab, &["silence", "query", "--quiet", "instance=node-exporter@node2"]);
+    amtool(&lab, &["silence", "expire", id.trim()]);
+    assert!(!amtool(&lab, &["silence", "query"]).contains("by hand"));
     errors_are_found_in_the_logs(&lab);
     webhook.end();
 }
@@ -163,12 +166,11 @@ fn alertmanager(lab: &Lab, host: u8, path: &str) -> Value {
 }
 
 fn silence(lab: &Lab, instance: &str) {
-    let silence = json!({
-        "matchers": [{"name": "instance", "value": instance, "isRegex": false}], "createdBy": "test", "comment": "by hand",
-        "startsAt": "2020-01-01T00:00:00Z", "endsAt": "2120-01-01T00:00:00Z",
-    });
-    let answer = look::http("POST", &lab.address(1), 9193, "/api/v2/silences", Some(&silence.to_string()));
-    assert!(matches!(answer, Some((200, _))), "{answer:?}");
+    amtool(lab, &["silence", "add", &format!("instance={instance}"), "--duration", "2h", "--comment", "by hand"]);
+}
+
+fn amtool(lab: &Lab, words: &[&str]) -> String {
+    lab.run("esapply", &[&["tool", "alertmanager", "amtool"], words].concat()).expect(0).stdout
 }
 
 fn upgrade(lab: &Lab) {
@@ -205,6 +207,8 @@ fn only_the_alert_without_a_silence_is_sent_and_only_once(lab: &Lab, webhook: &W
     let sent: Vec<String> = webhook.firing().iter().map(|alert| alert.labels["instance"].clone()).collect();
     assert_eq!(webhook.deliveries("InstanceDown"), 1, "{sent:?}");
     assert_eq!(sent, ["node-exporter@node1"]);
+    let status = lab.esplan(&["status"]).text();
+    assert!(status.contains("silenced: InstanceDown"), "{status}");
     for pid in frozen {
         signal(pid, "CONT");
     }

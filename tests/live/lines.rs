@@ -113,6 +113,7 @@ fn queries_are_answered_or_explained(lab: &Lab) {
     says(lab, &["cart", "pay"], 0, "no line matches since");
     says(lab, &["cart", "--until", "1h"], 0, "no line matches from");
     says(lab, &["cart host:node1 source:wbe"], 0, "no line of that time has source:wbe");
+    says(lab, &["source:wbe"], 0, "no line of that time has source:wbe; lines have the source web");
     says(lab, &["cart and source:web"], 0, "the operator is AND");
     says(lab, &["--limit", "2"], 0, "the newest 2 of 5 lines");
     says(lab, &["(cart"], 1, "rejects the query");

@@ -23,6 +23,8 @@ const MOST_REMEMBERED: usize = 1_000_000;
 const MOST_BYTES: usize = 256 << 20;
 /// How many terms are searched alone, to explain a search without a match. Each costs a request.
 const MOST_TERMS_ASKED: usize = 4;
+/// How many values of a field are read for the same purpose.
+const MOST_VALUES_READ: usize = 1000;
 
 pub(super) struct LineSearch<'a> {
     pub(super) store: LineStore<'a>,
@@ -112,14 +114,31 @@ impl LineSearch<'_> {
         let is_whole = self.output.exit() == Exit::Done;
         let query = self.request.query.as_deref().filter(|_| is_whole)?;
         let outline = QueryOutline::of(query);
-        for term in outline.field_terms.iter().filter(|term| *term != query).take(MOST_TERMS_ASKED) {
+        let terms = outline.field_terms.iter().filter(|term| *term != query || listed_field(term).is_some());
+        for term in terms.take(MOST_TERMS_ASKED) {
             let alone = LineRequest { query: Some(term.clone()), ..self.request.clone() };
             let found = self.store.find(&alone).await.ok()?;
             if found.total == 0 && found.gaps.is_empty() {
-                return Some(format!("no line of that time has {term}"));
+                let others = self.other_values(term).await.map_or_default(|others| format!("; {others}"));
+                return Some(format!("no line of that time has {term}{others}"));
             }
         }
         outline.doubt
+    }
+
+    /// The values that lines of the searched time have in the field of a term, the most frequent first.
+    async fn other_values(&self, term: &str) -> Option<String> {
+        let field = listed_field(term)?;
+        let request = LineRequest {
+            wants: WantedOfLines::Counts,
+            size: MOST_VALUES_READ,
+            query: None,
+            field: Some(field.to_owned()),
+            ..self.request.clone()
+        };
+        let found = self.store.find(&request).await.ok()?;
+        let values: Vec<&str> = found.counts.iter().filter_map(|row| row.value.as_str()).collect();
+        (!values.is_empty()).then(|| format!("lines have the {field} {}", named(values)))
     }
 
     async fn first(&mut self, request: LineRequest, most: usize) -> Result<Vec<StoredLine>, CliError> {
@@ -251,6 +270,11 @@ impl LineSearch<'_> {
             tokio::time::sleep(PAUSE).await;
         }
     }
+}
+
+/// The field of a term, if it has so few values that it is cheap to list them.
+fn listed_field(term: &str) -> Option<&str> {
+    term.split_once(':').map(|(field, _)| field).filter(|field| ["host", "source"].contains(field))
 }
 
 fn lines(number: u64) -> String {

@@ -47,10 +47,11 @@ async fn last_of(
     inventory: &Inventory,
     heartbeats: &dyn Heartbeats,
 ) -> Result<WrittenHeartbeat, String> {
-    match inventory.hosts.get(&writer.host) {
-        Some(Observation::Seen(_)) => heartbeats.written(writer).await,
-        _ => Err("the host was not observed".to_owned()),
+    let host = inventory.hosts.get(&writer.host).and_then(Observation::seen).ok_or("the host was not observed")?;
+    if host.instances.get(writer.role.as_str()).is_none_or(|observed| observed.current.is_none()) {
+        return Err(format!("{} is not installed yet", writer.role));
     }
+    heartbeats.written(writer).await
 }
 
 /// The numbers of a host: those that may be on their way, the recent ones that are due, and the older ones.

@@ -68,6 +68,7 @@ impl HeartbeatStatus {
             let hosts = fold::hosts(missing.clone().map(|one| &one.host));
             let sum = missing.fold(0_u64, |sum, one| sum.saturating_add(one.missing));
             _ = writeln!(text, "  {hosts}: {sum} missing in the last hour");
+            text.push_str("  a stalled partition or a lost index causes such gaps: see `esplan manual heartbeats`\n");
         }
         let unknown =
             self.hosts.iter().filter(|one| one.state == HeartbeatState::Unknown && !is_explained(&one.host, &one.note));

@@ -344,7 +344,8 @@ impl Status {
             parts.push(format!("not healthy: {}", words::and(&unhealthy)));
         }
         if !self.bad_jobs.is_empty() {
-            parts.push(format!("{} failed or late: see esplan jobs", words::count(self.bad_jobs.len(), "job")));
+            parts
+                .push(format!("{} failed, late or unknown: see esplan jobs", words::count(self.bad_jobs.len(), "job")));
         }
         if self.unobserved > 0 {
             parts.push(format!("{} not observed", words::count(self.unobserved, "host")));

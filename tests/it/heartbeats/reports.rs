@@ -13,7 +13,7 @@ use es_cluster::plan::{
 };
 use es_cluster::progress::{self, ProgressStyle};
 use es_cluster::render::{History, heartbeat_count};
-use es_cluster::sim::{Effect, Faults, FlowCause, FlowFault, FlowPart, SimCluster};
+use es_cluster::sim::{Behaviour, Effect, Faults, FlowCause, FlowFault, FlowPart, SimCluster};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -263,5 +263,16 @@ fn status_shows_the_delay_and_the_missing_heartbeats_of_each_host_and_writes_not
         let verdict =
             "sender: not healthy: heartbeats are late from app1; partly missing from app2; not written on app3";
         assert!(!broken.healthy && broken.text(false).contains(verdict), "{}", broken.text(false));
+        let causes = "app2: 2 missing in the last hour\n  a stalled partition or a lost index";
+        assert!(broken.brief(false).contains(causes), "{}", broken.brief(false));
+    });
+}
+
+#[test]
+fn status_says_that_a_new_host_has_no_writer_yet() {
+    paused(async {
+        let status = status(&SimCluster::new(&edited(&[]), Behaviour::default(), 1)).await;
+        let text = status.brief(false);
+        assert!(!status.healthy && text.contains("app[1-3]: writer is not installed yet"), "{text}");
     });
 }

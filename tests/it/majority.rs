@@ -106,7 +106,7 @@ fn follow_plan(declared: &[Master], removed: &[Master]) -> bool {
 }
 
 #[test]
-fn no_plan_for_up_to_five_masters_lets_half_of_them_elect() {
+fn no_repair_or_removal_among_five_masters_sets_a_number_of_half_or_less() {
     let mut followed = 0;
     for declared in (1..=5).flat_map(all_states) {
         for removed in (0..=5 - declared.len()).flat_map(all_states) {
@@ -114,6 +114,16 @@ fn no_plan_for_up_to_five_masters_lets_half_of_them_elect() {
         }
     }
     assert!(followed >= 200, "only {followed} plans were followed");
+}
+
+#[test]
+fn stopped_masters_do_not_start_with_their_own_list_while_only_removed_ones_serve() {
+    let is_refused = |declared: &[Master], removed: &[Master]| {
+        planned(3, declared, removed).refusals.iter().any(|refusal| refusal.name.as_str() == Refusal::MEMBERSHIP)
+    };
+    assert!(is_refused(&[Stopped; 2], &[Serves; 3]));
+    assert!(!is_refused(&[Serves, Stopped, Stopped], &[Serves; 2]), "they find the master through the first one");
+    assert!(!is_refused(&[Stopped; 3], &[Stopped; 2]));
 }
 
 #[test]

@@ -17,6 +17,11 @@ pub(in crate::plan) fn is_in_use(
     instance.context.with(&json!({ "value": 0 })).eval_bool(&rule.expect.0).map(|accepts_zero| !accepts_zero)
 }
 
+/// Whether a service has such a setting at the declared version.
+pub(in crate::plan) fn has_any(input: &PlanInput<'_>, service: &DesiredService) -> bool {
+    service.module.settled.iter().any(|rule| is_in_use(input, service, rule) == Ok(true))
+}
+
 /// The settings of which it can't be evaluated whether they are a majority.
 pub(in crate::plan) fn failed_rules<'a>(
     input: &PlanInput<'_>,

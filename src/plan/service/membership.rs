@@ -8,6 +8,7 @@ use crate::desired::{About, DesiredService, Instance};
 use crate::model::InstanceId;
 use crate::plan::known::Known;
 use crate::plan::known::facts::{Facts, InstanceState};
+use crate::plan::known::majority_settings;
 use crate::plan::known::removed::{self, RemovedInstance};
 use crate::plan::rules::Safety;
 use crate::plan::sequence::StepDraft;
@@ -18,10 +19,15 @@ use crate::plan::{Action, Reason, Refusal, Roll, StepKind, Wave};
 pub(in crate::plan) fn judge(known: &Known<'_>, safety: &mut Safety) {
     for service in known.input.platform.services.values() {
         refuse_second_service(known, service, safety);
+        let voters: Vec<&Facts<'_>> = known.of_service(service).filter(|facts| facts.declared.votes).collect();
+        // Such voters look for a leader among the declared ones, and take the majority from their files until they find one.
+        if majority_settings::has_any(&known.input, service) && !voters.iter().any(|facts| facts.is_up()) {
+            refuse_second_majority(known, service, &voters, safety);
+            continue;
+        }
         if !service.module.by_file || known.of_service(service).all(|facts| facts.running().is_none()) {
             continue;
         }
-        let voters: Vec<&Facts<'_>> = known.of_service(service).filter(|facts| facts.declared.votes).collect();
         let (joining, leaving) = (joining(known, &voters), leaving(known, service));
         refuse_several(service, &joining, "join", safety);
         refuse_several(service, &leaving, "leave", safety);

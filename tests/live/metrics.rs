@@ -208,7 +208,7 @@ fn only_the_alert_without_a_silence_is_sent_and_only_once(lab: &Lab, webhook: &W
     assert_eq!(webhook.deliveries("InstanceDown"), 1, "{sent:?}");
     assert_eq!(sent, ["node-exporter@node1"]);
     let status = lab.esplan(&["status"]).text();
-    assert!(status.contains("silenced: InstanceDown"), "{status}");
+    assert!(status.contains("silenced: InstanceDown of node-exporter@node2\n"), "{status}");
     for pid in frozen {
         signal(pid, "CONT");
     }

@@ -172,6 +172,11 @@ impl DescriptionRecord {
         self.services == other.services
     }
 
+    /// The service of a role.
+    pub fn service_of(&self, role: &str) -> Option<&ServiceName> {
+        self.services.get(&RoleId::new(role).ok()?)
+    }
+
     /// Whether it has this instance of this service.
     pub fn lists(&self, id: &InstanceId, service: &ServiceName) -> bool {
         let has = |words: &str, wanted: &str| words.split(' ').any(|word| word == wanted);

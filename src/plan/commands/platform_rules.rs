@@ -22,7 +22,6 @@ pub(in crate::plan) fn judge(known: &Known<'_>, safety: &mut Safety) {
     claims::warn_of_foreign_undo(&known.input, safety);
     warn_of_preview(&known.input, safety);
     unobserved_hosts(known, safety);
-    unobserved_former_hosts(&known.input, safety);
     unprobed_instances(known, safety);
     unanswered::judge(known, safety);
     data::judge(known, safety);
@@ -60,7 +59,8 @@ fn warn_of_preview(input: &PlanInput<'_>, safety: &mut Safety) {
     }
 }
 
-/// Refuses to plan while a host with an instance of a selected service could not be observed.
+/// Refuses to plan while a host with an instance of a selected service could not be observed. That includes a host whose
+/// roles the file has dropped: its instances may still run, and vote.
 fn unobserved_hosts(known: &Known<'_>, safety: &mut Safety) {
     let input = &known.input;
     let services: BTreeSet<&ServiceName> = known.selected().map(|facts| &facts.declared.service).collect();
@@ -74,21 +74,13 @@ fn unobserved_hosts(known: &Known<'_>, safety: &mut Safety) {
             refuse_unobserved(input, host, safety);
         }
     }
-}
-
-/// Refuses to plan while a host that has lost its roles since the last apply could not be observed: its instances may still
-/// run, and vote. `--only` makes no difference, because that run too would record the host without roles.
-fn unobserved_former_hosts(input: &PlanInput<'_>, safety: &mut Safety) {
-    let Some(applied) = input.inventory.last_applied() else { return };
-    for host in applied.roles_by_host().keys() {
-        if is_idle(input, host) && !input.options.without.contains(host) {
-            refuse_unobserved(input, host, safety);
+    let service_of = |role: &str| input.inventory.last_applied()?.service_of(role);
+    let is_selected = |role: &&str| service_of(role).is_none_or(|service| services.contains(service));
+    for (host, roles) in descriptions::former_hosts(input) {
+        if input.options.only.is_empty() || roles.iter().any(is_selected) {
+            refuse_unobserved(input, &host, safety);
         }
     }
-}
-
-fn is_idle(input: &PlanInput<'_>, host: &HostName) -> bool {
-    input.platform.hosts.get(host).is_some_and(|host| host.idle)
 }
 
 /// Refuses to plan if this host could not be observed.
@@ -98,12 +90,17 @@ pub(in crate::plan) fn refuse_unobserved(input: &PlanInput<'_>, host: &HostName,
         Some(Observation::Unseen(unseen)) => unseen.why.as_str(),
         None => "it was not looked at",
     };
-    let if_lost = if is_idle(input, host) {
-        format!("delete {host} from `hosts`")
-    } else {
-        format!("give {host} the address of a new machine")
+    let help = match descriptions::former_hosts(input).get(host) {
+        Some(roles) => format!(
+            "{host} may still run {}; bring it back, or plan without it: --without {host}; if it is lost, delete {host} \
+             from `hosts`",
+            roles.join(", ")
+        ),
+        None => format!(
+            "bring the host back, or plan without it: --without {host}; if it is lost, give {host} the address of a new \
+             machine"
+        ),
     };
-    let help = format!("bring the host back, or plan without it: --without {host}; if it is lost, {if_lost}");
     safety.refuse(Refusal::UNOBSERVED, format!("{host} could not be observed: {why}"), &help);
 }
 

@@ -25,14 +25,33 @@ pub(in crate::plan) fn warn_of_undeclared_hosts(input: &PlanInput<'_>, safety: &
         }
     }
     for (roles, hosts) in hosts_by_roles {
-        let (verb, pronoun) = if hosts.len() == 1 { ("is", "it") } else { ("are", "them") };
+        let (subject, verb, pronoun) = if hosts.len() == 1 { ("it", "is", "it") } else { ("they", "are", "them") };
         let (hosts, roles) = (hosts.join(", "), roles.join(", "));
         let message = format!(
-            "{hosts} {verb} no longer declared, and may still run {roles}; to stop that, keep {pronoun} in `hosts` \
-             without roles for one run of esapply"
+            "{hosts} {verb} no longer declared, and may still run {roles}; unless {subject} {verb} lost, keep \
+             {pronoun} in `hosts` without roles for one run of esapply"
         );
         safety.warn(Warning::UNDECLARED_HOST, message);
     }
+}
+
+/// The declared hosts that had roles at the last apply and have none now, with those roles. It lacks the hosts of `--without`.
+pub(in crate::plan) fn former_hosts<'a>(input: &PlanInput<'a>) -> BTreeMap<HostName, Vec<&'a str>> {
+    let mut hosts = input.inventory.last_applied().map_or_default(DescriptionRecord::roles_by_host);
+    let is_idle = |host: &HostName| input.platform.hosts.get(host).is_some_and(|host| host.idle);
+    hosts.retain(|host, _| is_idle(host) && !input.options.without.contains(host));
+    hosts
+}
+
+/// Whether `--only` or `--canary-only` may leave an instance on a former host. The hosts then keep their description, so that
+/// later plans still have to observe that host. `moved` has the instances that the plan removes.
+pub(in crate::plan) fn leaves_former_host(input: &PlanInput<'_>, moved: &BTreeSet<InstanceId>) -> bool {
+    let stays = |id: &InstanceId| !moved.contains(id) && input.instance(id).is_some_and(|seen| seen.current.is_some());
+    let may_keep_instance = |host: &HostName| {
+        input.host(host).is_none() || input.platform.removed.keys().any(|id| id.host == *host && stays(id))
+    };
+    let is_partial = !input.options.only.is_empty() || input.options.canary_only;
+    is_partial && former_hosts(input).keys().any(may_keep_instance)
 }
 
 /// Whether the hosts get the description with their staged files, so that they have it after a failed run. That holds until

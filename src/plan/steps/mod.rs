@@ -58,6 +58,7 @@ impl AllRounds {
         sequence.group(network::try_paths(input, self.disturbing.drafts(), safety));
         sequence.append(self.staging);
         let is_described = self.keeps_description
+            || descriptions::leaves_former_host(input, &self.moved)
             || (descriptions::is_staged(input)
                 && sequence.group(descriptions::write(input, sequence.drafts())).is_some());
         sequence.group(provide::kernel(input, changes));

@@ -82,16 +82,22 @@ fn a_deleted_host_is_named_until_a_run_has_reached_its_end() {
     assert!(!describes_first(&plan));
 }
 
-#[test]
-fn a_host_that_loses_its_roles_must_be_observed_until_that_is_applied() {
-    let (mut platform, mut inventory) = (described(&HOSTS[..2], "first"), applied(&HOSTS[..2]));
+/// The file has taken node3 out of the role, and node3 does not answer.
+fn with_silent_former_host() -> (Platform, Inventory) {
+    let (mut platform, mut inventory) = (described(&HOSTS[..2], "second"), applied(&HOSTS[..2]));
     let mut idle = described(&HOSTS, "first").hosts[&host("node3")].clone();
     idle.idle = true;
     platform.hosts.insert(host("node3"), idle);
     inventory.hosts.insert(host("node3"), Observation::Unseen(NotObserved { why: "no route".to_owned() }));
+    (platform, inventory)
+}
+
+#[test]
+fn a_host_that_loses_its_roles_must_be_observed_until_that_is_applied() {
+    let (platform, mut inventory) = with_silent_former_host();
     let refused = checked(&platform, &inventory);
     assert_eq!(refused.outcome(), Outcome::Unobserved);
-    assert!(refused.refusals[0].help.ends_with("delete node3 from `hosts`"), "{:?}", refused.refusals);
+    assert!(refused.refusals[0].help.starts_with("node3 may still run app;"), "{:?}", refused.refusals);
 
     let without = PlanOptions { without: [host("node3")].into(), ..PlanOptions::default() };
     assert!(plan(&PlanInput { platform: &platform, inventory: &inventory, options: &without }).0.applyable());
@@ -100,6 +106,23 @@ fn a_host_that_loses_its_roles_must_be_observed_until_that_is_applied() {
         at(&mut inventory, name).description = platform.description.as_ref().map(|one| one.record.clone());
     }
     assert!(checked(&platform, &inventory).applyable());
+}
+
+#[test]
+fn a_partial_run_does_not_forget_a_host_that_may_keep_an_instance() {
+    let describes = |platform: &Platform, inventory: &Inventory, canary_only: bool| {
+        let options = PlanOptions { canary_only, ..PlanOptions::default() };
+        let steps = plan(&PlanInput { platform, inventory, options: &options }).0.steps;
+        steps.iter().any(|step| matches!(step.kind, StepKind::Describe { .. }))
+    };
+    let (mut platform, inventory) = with_silent_former_host();
+    assert!(!describes(&platform, &inventory, true));
+
+    let (removed, inventory) = (id("app@node3"), applied(&HOSTS));
+    assert!(describes(&platform, &inventory, true), "node3 has no instance");
+    platform.removed.insert(removed.clone(), described(&HOSTS, "first").declared[&removed].clone());
+    assert!(!describes(&platform, &inventory, true));
+    assert!(describes(&platform, &inventory, false));
 }
 
 #[test]

@@ -117,13 +117,15 @@ fn no_repair_or_removal_among_five_masters_sets_a_number_of_half_or_less() {
 }
 
 #[test]
-fn stopped_masters_do_not_start_with_their_own_list_while_only_removed_ones_serve() {
+fn no_master_starts_with_the_new_list_while_only_removed_ones_serve() {
     let is_refused = |declared: &[Master], removed: &[Master]| {
         planned(3, declared, removed).refusals.iter().any(|refusal| refusal.name.as_str() == Refusal::MEMBERSHIP)
     };
     assert!(is_refused(&[Stopped; 2], &[Serves; 3]));
     assert!(!is_refused(&[Serves, Stopped, Stopped], &[Serves; 2]), "they find the master through the first one");
     assert!(!is_refused(&[Stopped; 3], &[Stopped; 2]));
+    assert!(is_refused(&[Serves], &[Serves; 2]), "it restarts with itself as its only seed");
+    assert!(!is_refused(&[Serves], &[Serves]));
 }
 
 #[test]

@@ -20,10 +20,8 @@ pub(in crate::plan) fn judge(known: &Known<'_>, safety: &mut Safety) {
     for service in known.input.platform.services.values() {
         refuse_second_service(known, service, safety);
         let voters: Vec<&Facts<'_>> = known.of_service(service).filter(|facts| facts.declared.votes).collect();
-        // Such voters look for a leader among the declared ones, and take the majority from their files until they find one.
-        if majority_settings::has_any(&known.input, service) && !voters.iter().any(|facts| facts.is_up()) {
-            refuse_second_majority(known, service, &voters, safety);
-            continue;
+        if majority_settings::has_any(&known.input, service) && !service.module.by_file {
+            refuse_lone_election(known, service, &voters, safety);
         }
         if !service.module.by_file || known.of_service(service).all(|facts| facts.running().is_none()) {
             continue;
@@ -118,6 +116,21 @@ pub(super) fn refuse_several(service: &DesiredService, voters: &[&InstanceId], v
     let message = format!("{ids} would {verb} {name} at the same time; its members can only change one at a time");
     let help = format!("declare and apply the change of {first} alone, then the next one");
     safety.refuse(Refusal::MEMBERSHIP, message, &help);
+}
+
+/// Voters with a majority setting look for a leader among the declared ones, and until they find one, their files give the
+/// majority. So while removed voters have a leader, a declared one must serve whenever another starts.
+fn refuse_lone_election(known: &Known<'_>, service: &DesiredService, voters: &[&Facts<'_>], safety: &mut Safety) {
+    if !voters.iter().any(|facts| facts.is_up()) {
+        refuse_second_majority(known, service, voters, safety);
+    } else if let [only] = voters
+        && known.selects(only)
+        && !only.needs_nothing()
+    {
+        // A single removed voter has no majority while the declared one restarts.
+        let removed = removed::running(&known.input, &service.name).into_iter().filter(|instance| instance.votes);
+        refuse_several(service, &Vec::from_iter(removed.map(|instance| &instance.id)), "leave", safety);
+    }
 }
 
 /// Refuses to bring up a majority of the new list while a removed voter still serves in a majority of the old one.

@@ -10,7 +10,7 @@ use crate::plan::rules::{
 };
 use crate::plan::service::{joins, membership, removal};
 use crate::plan::steps::{deletions, descriptions, unfinished_destroy};
-use crate::plan::{PlanInput, Refusal, Request, Warning};
+use crate::plan::{PlanInput, Refusal, Request, Target, Warning};
 use std::collections::BTreeSet;
 
 pub(in crate::plan) fn judge(known: &Known<'_>, safety: &mut Safety) {
@@ -59,8 +59,7 @@ fn warn_of_preview(input: &PlanInput<'_>, safety: &mut Safety) {
     }
 }
 
-/// Refuses to plan while a host with an instance of a selected service could not be observed. That includes a host whose
-/// roles the file has dropped: its instances may still run, and vote.
+/// Refuses to plan while a host with an instance of a selected service could not be observed.
 fn unobserved_hosts(known: &Known<'_>, safety: &mut Safety) {
     let input = &known.input;
     let services: BTreeSet<&ServiceName> = known.selected().map(|facts| &facts.declared.service).collect();
@@ -74,10 +73,19 @@ fn unobserved_hosts(known: &Known<'_>, safety: &mut Safety) {
             refuse_unobserved(input, host, safety);
         }
     }
+    unobserved_former_hosts(input, services, safety);
+}
+
+/// The same for hosts whose roles the file has dropped: their instances may still run, and vote. `services` are those of
+/// the selected instances that are declared.
+fn unobserved_former_hosts<'a>(input: &PlanInput<'a>, mut services: BTreeSet<&'a ServiceName>, safety: &mut Safety) {
+    let removed = input.platform.removed.values().filter(|instance| input.selects(instance));
+    services.extend(removed.map(|instance| &instance.service));
     let service_of = |role: &str| input.inventory.last_applied()?.service_of(role);
     let is_selected = |role: &&str| service_of(role).is_none_or(|service| services.contains(service));
     for (host, roles) in descriptions::former_hosts(input) {
-        if input.options.only.is_empty() || roles.iter().any(is_selected) {
+        let is_target = input.options.only.is_empty() || input.options.only.contains(&Target::Host(host.clone()));
+        if is_target || roles.iter().any(is_selected) {
             refuse_unobserved(input, &host, safety);
         }
     }
@@ -90,17 +98,16 @@ pub(in crate::plan) fn refuse_unobserved(input: &PlanInput<'_>, host: &HostName,
         Some(Observation::Unseen(unseen)) => unseen.why.as_str(),
         None => "it was not looked at",
     };
-    let help = match descriptions::former_hosts(input).get(host) {
-        Some(roles) => format!(
-            "{host} may still run {}; bring it back, or plan without it: --without {host}; if it is lost, delete {host} \
-             from `hosts`",
-            roles.join(", ")
-        ),
-        None => format!(
-            "bring the host back, or plan without it: --without {host}; if it is lost, give {host} the address of a new \
-             machine"
-        ),
+    let bring_back = match descriptions::former_hosts(input).get(host) {
+        Some(roles) => format!("{host} may still run {}; bring it back", roles.join(", ")),
+        None => "bring the host back".to_owned(),
     };
+    let if_lost = if input.platform.hosts.get(host).is_some_and(|host| host.idle) {
+        format!("delete {host} from `hosts`")
+    } else {
+        format!("give {host} the address of a new machine")
+    };
+    let help = format!("{bring_back}, or plan without it: --without {host}; if it is lost, {if_lost}");
     safety.refuse(Refusal::UNOBSERVED, format!("{host} could not be observed: {why}"), &help);
 }
 

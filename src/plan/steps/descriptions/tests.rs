@@ -5,7 +5,7 @@ use crate::desired::{Description, DescriptionOrigin, Platform};
 use crate::inventory::{Hold, HoldKind, Inventory, NotObserved, Observation};
 use crate::model::{Digest, OnChange};
 use crate::plan::tests::world::{RoleSpec, at, converged, empty, host, id, kill, module, of, platform_of};
-use crate::plan::{Outcome, Plan, PlanInput, PlanOptions, StepKind, plan};
+use crate::plan::{Outcome, Plan, PlanInput, PlanOptions, StepKind, Target, plan};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -106,6 +106,24 @@ fn a_host_that_loses_its_roles_must_be_observed_until_that_is_applied() {
         at(&mut inventory, name).description = platform.description.as_ref().map(|one| one.record.clone());
     }
     assert!(checked(&platform, &inventory).applyable());
+}
+
+#[test]
+fn a_run_for_some_instances_must_observe_the_former_hosts_of_their_services() {
+    let (mut platform, inventory) = with_silent_former_host();
+    let removed = id("app@node2");
+    let instance = platform.declared.remove(&removed).expect("an instance");
+    platform.services.values_mut().for_each(|service| service.instances.retain(|other| *other != removed));
+    platform.removed.insert(removed.clone(), instance);
+    let is_refused = |target: Target| {
+        let options = PlanOptions { only: vec![target], ..PlanOptions::default() };
+        let refusals = plan(&PlanInput { platform: &platform, inventory: &inventory, options: &options }).0.refusals;
+        refusals.iter().any(|refusal| refusal.message.starts_with("node3 could not be observed"))
+    };
+    assert!(is_refused(Target::Instance(id("app@node1"))));
+    assert!(is_refused(Target::Instance(removed)));
+    assert!(is_refused(Target::Host(host("node3"))));
+    assert!(!is_refused(Target::Instance(id("other@node1"))));
 }
 
 #[test]

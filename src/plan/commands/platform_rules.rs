@@ -2,7 +2,7 @@
 //! unsafe.
 
 use crate::inventory::{Doubt, Observation, Truth};
-use crate::model::{HostName, ServiceName};
+use crate::model::{HostName, InstanceId, RoleId, ServiceName};
 use crate::plan::known::Known;
 use crate::plan::rules::{
     Safety, adoptions, certificates, claims, data, disks, failed_rules, hosts, known_secrets, requests, singleton,
@@ -10,7 +10,7 @@ use crate::plan::rules::{
 };
 use crate::plan::service::{joins, membership, removal};
 use crate::plan::steps::{deletions, descriptions, unfinished_destroy};
-use crate::plan::{PlanInput, Refusal, Request, Target, Warning};
+use crate::plan::{PlanInput, Refusal, Request, Warning};
 use std::collections::BTreeSet;
 
 pub(in crate::plan) fn judge(known: &Known<'_>, safety: &mut Safety) {
@@ -82,10 +82,13 @@ fn unobserved_former_hosts<'a>(input: &PlanInput<'a>, mut services: BTreeSet<&'a
     let removed = input.platform.removed.values().filter(|instance| input.selects(instance));
     services.extend(removed.map(|instance| &instance.service));
     let service_of = |role: &str| input.inventory.last_applied()?.service_of(role);
-    let is_selected = |role: &&str| service_of(role).is_none_or(|service| services.contains(service));
     for (host, roles) in descriptions::former_hosts(input) {
-        let is_target = input.options.only.is_empty() || input.options.only.contains(&Target::Host(host.clone()));
-        if is_target || roles.iter().any(is_selected) {
+        let is_selected = |role: &&str| {
+            // The record of an earlier release names no services.
+            let (Some(service), Ok(role)) = (service_of(role), RoleId::new(role)) else { return true };
+            services.contains(service) || input.options.selects(&InstanceId::new(role, host.clone()), service)
+        };
+        if roles.iter().any(is_selected) {
             refuse_unobserved(input, &host, safety);
         }
     }

@@ -7,7 +7,7 @@ use super::roll::{RollOptions, prepare_stop, start_process, stop_process};
 use crate::desired::{About, DesiredService, Instance};
 use crate::model::InstanceId;
 use crate::plan::known::Known;
-use crate::plan::known::facts::{Facts, InstanceState};
+use crate::plan::known::facts::{ChangeLevel, Facts, InstanceState};
 use crate::plan::known::majority_settings;
 use crate::plan::known::removed::{self, RemovedInstance};
 use crate::plan::rules::Safety;
@@ -125,12 +125,21 @@ fn refuse_lone_election(known: &Known<'_>, service: &DesiredService, voters: &[&
         refuse_second_majority(known, service, voters, safety);
     } else if let [only] = voters
         && known.selects(only)
-        && !only.needs_nothing()
+        && only.level >= ChangeLevel::Restart
     {
-        // A single removed voter has no majority while the declared one restarts.
-        let removed = removed::running(&known.input, &service.name).into_iter().filter(|instance| instance.votes);
-        refuse_several(service, &Vec::from_iter(removed.map(|instance| &instance.id)), "leave", safety);
+        refuse_restart_of_only_voter(known, service, only.id(), safety);
     }
+}
+
+fn refuse_restart_of_only_voter(known: &Known<'_>, service: &DesiredService, only: &InstanceId, safety: &mut Safety) {
+    let removed = removed::running(&known.input, &service.name).into_iter().filter(|instance| instance.votes);
+    let removed: Vec<String> = removed.map(|instance| instance.id.to_string()).collect();
+    // A single removed voter has no majority during that restart.
+    let [first, _, ..] = removed.as_slice() else { return };
+    let (name, removed) = (&service.name, removed.join(", "));
+    let message = format!("{only} could elect itself leader of {name} at its restart, while {removed} have another");
+    let help = format!("declare {first} again and apply; then take it out, too");
+    safety.refuse(Refusal::MEMBERSHIP, message, &help);
 }
 
 /// Refuses to bring up a majority of the new list while a removed voter still serves in a majority of the old one.

@@ -123,6 +123,7 @@ fn a_run_for_some_instances_must_observe_the_former_hosts_of_their_services() {
     assert!(is_refused(Target::Instance(id("app@node1"))));
     assert!(is_refused(Target::Instance(removed)));
     assert!(is_refused(Target::Host(host("node3"))));
+    assert!(is_refused(Target::Zone([host("node3")].into())));
     assert!(!is_refused(Target::Instance(id("other@node1"))));
 }
 

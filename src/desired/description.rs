@@ -184,12 +184,13 @@ impl DescriptionRecord {
             && self.hosts.iter().any(|(roles, hosts)| has(roles, id.role.as_str()) && has(hosts, id.host.as_str()))
     }
 
-    /// The hosts that have roles, with the names of these.
+    /// The hosts that have roles, with the names of these. The record comes from a host, so invalid names are left out.
     pub fn roles_by_host(&self) -> BTreeMap<HostName, Vec<&str>> {
         let mut found = BTreeMap::new();
         for (roles, hosts) in &self.hosts {
             let hosts = hosts.split(' ').filter_map(|host| HostName::new(host).ok());
-            found.extend(hosts.map(|host| (host, roles.split(' ').collect())));
+            let roles: Vec<&str> = roles.split(' ').filter(|role| RoleId::new(role).is_ok()).collect();
+            found.extend(hosts.map(|host| (host, roles.clone())));
         }
         found
     }

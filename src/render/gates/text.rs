@@ -37,7 +37,7 @@ impl Gates {
             let message = printable(&refusal.message_with_place(), RULE);
             let (tone, word, help) = match &refusal.waived {
                 Some(reason) => (Tone::Quiet, "waived", format!("reason: {}", printable(reason, RULE))),
-                None => (Tone::Bad, "refused", format!("help: {}", refusal.help)),
+                None => (Tone::Bad, "refused", format!("help: {}", printable(&refusal.help, usize::MAX))),
             };
             let head = format!("{word}: {}: {message}", refusal.name);
             _ = writeln!(text, "{}", style.paint(tone, &wrapped(&head, 0, 2, width)));

@@ -109,6 +109,19 @@ fn a_host_that_loses_its_roles_must_be_observed_until_that_is_applied() {
 }
 
 #[test]
+fn only_valid_names_of_roles_are_taken_from_the_record_of_a_host() {
+    let (platform, mut inventory) = with_silent_former_host();
+    for name in &HOSTS[..2] {
+        let record = at(&mut inventory, name).description.as_mut().expect("a record");
+        let mut fields = serde_json::to_value(&record).expect("JSON");
+        fields["hosts"] = serde_json::json!({ "app \u{1b}[2J": HOSTS.join(" ") });
+        *record = serde_json::from_value(fields).expect("a record");
+    }
+    let refusals = checked(&platform, &inventory).refusals;
+    assert!(refusals[0].help.starts_with("node3 may still run app;"), "{refusals:?}");
+}
+
+#[test]
 fn a_run_for_some_instances_must_observe_the_former_hosts_of_their_services() {
     let (mut platform, inventory) = with_silent_former_host();
     let removed = id("app@node2");
@@ -142,6 +155,10 @@ fn a_partial_run_does_not_forget_a_host_that_may_keep_an_instance() {
     platform.removed.insert(removed.clone(), described(&HOSTS, "first").declared[&removed].clone());
     assert!(!describes(&platform, &inventory, true));
     assert!(describes(&platform, &inventory, false));
+
+    let options = PlanOptions { only: vec![Target::Host(host("node1"))], ..PlanOptions::default() };
+    let steps = plan(&PlanInput { platform: &platform, inventory: &inventory, options: &options }).0.steps;
+    assert!(!steps.is_empty() && !steps.iter().any(|step| matches!(step.kind, StepKind::Describe { .. })));
 }
 
 #[test]

@@ -126,7 +126,8 @@ impl LineSearch<'_> {
         outline.doubt
     }
 
-    /// The values that lines of the searched time have in the field of a term, the most frequent first.
+    /// The values that lines of the searched time have in the field of a term, the most frequent first. A partial answer
+    /// gives none, because its list could lack the wanted value.
     async fn other_values(&self, term: &str) -> Option<String> {
         let field = listed_field(term)?;
         let request = LineRequest {
@@ -136,7 +137,7 @@ impl LineSearch<'_> {
             field: Some(field.to_owned()),
             ..self.request.clone()
         };
-        let found = self.store.find(&request).await.ok()?;
+        let found = self.store.find(&request).await.ok().filter(|found| found.gaps.is_empty())?;
         let values: Vec<&str> = found.counts.iter().filter_map(|row| row.value.as_str()).collect();
         (!values.is_empty()).then(|| format!("lines have the {field} {}", named(values)))
     }

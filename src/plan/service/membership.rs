@@ -137,7 +137,7 @@ fn refuse_restart_of_only_voter(known: &Known<'_>, service: &DesiredService, onl
     // A single removed voter has no majority during that restart.
     let [first, _, ..] = removed.as_slice() else { return };
     let (name, removed) = (&service.name, removed.join(", "));
-    let message = format!("{only} could elect itself leader of {name} at its restart, while {removed} have another");
+    let message = format!("{only} could elect itself leader of {name} at its restart, beside the leader of {removed}");
     let help = format!("declare {first} again and apply; then take it out, too");
     safety.refuse(Refusal::MEMBERSHIP, message, &help);
 }

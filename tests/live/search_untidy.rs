@@ -62,7 +62,7 @@ fn a_yellow_index_is_named_and_blocks_no_change(lab: &Lab) {
     lab.esapply(&[]).expect(0);
 }
 
-fn the_status_shows_blocks_and_full_disks(lab: &Lab) {
+fn the_status_shows_blocks(lab: &Lab) {
     assert_has(&lab.esplan(&["status"]).expect(0).text(), &["opensearch: healthy", "unassigned: copies of shards"]);
     let flood_stage = |is_set: Value| {
         send(lab, "PUT", "/tight/_settings", &json!({ "index.blocks.read_only_allow_delete": is_set }));
@@ -75,11 +75,21 @@ fn the_status_shows_blocks_and_full_disks(lab: &Lab) {
     assert_has(&status.text(), &["cluster read-only (api)", "a disk was full: tight", "by their settings: archive"]);
     set_transient(lab, &json!({"cluster.blocks.read_only": null}));
     flood_stage(Value::Null);
+}
 
+/// With all data nodes above the high watermark, OpenSearch's next look at the disks blocks the creation of indices.
+fn the_status_shows_full_disks(lab: &Lab) {
     let marks = json!({"low": "900tb", "high": "900tb", "flood_stage": "1b"});
+    set_transient(lab, &json!({"cluster.blocks.create_index.auto_release": false}));
     set_transient(lab, &json!({"cluster.routing.allocation.disk": {"threshold_enabled": true, "watermark": marks}}));
-    assert_has(&lab.esplan(&["status"]).text(), &["not healthy: full-disk", "opensearch-data@node2 ("]);
+    until("the block", Duration::from_mins(2), || {
+        look::json(&lab.address(1), 9200, "/_cluster/state/blocks")["blocks"]["global"].is_object()
+    });
+    let status = lab.esplan(&["status"]).text();
+    assert_has(&status, &["not healthy: write-block and full-disk", "create-index blocked", "opensearch-data@node2 ("]);
     set_transient(lab, &json!({"cluster.routing.allocation.disk.*": null}));
+    set_transient(lab, &json!({"cluster.blocks.create_index.auto_release": null}));
+    send(lab, "PUT", "/_cluster/settings", &json!({"persistent": {"cluster.blocks.create_index": null}}));
 }
 
 /// The restart passes an index that is red for good. It takes the place of a replica away, which the last gate must notice.
@@ -139,7 +149,8 @@ fn an_untidy_cluster_is_changed_stopped_started_and_made_smaller() {
     lab.esplan(&["lock"]).expect(0);
     lab.esapply(&[]).expect(0);
     a_yellow_index_is_named_and_blocks_no_change(&lab);
-    the_status_shows_blocks_and_full_disks(&lab);
+    the_status_shows_blocks(&lab);
+    the_status_shows_full_disks(&lab);
     a_restart_accepts_the_old_faults_and_not_its_own(&lab);
     all_tiers_start_after_a_full_stop(&lab);
     a_manager_with_data_leaves(&lab);

@@ -80,7 +80,7 @@ fn the_status_shows_blocks(lab: &Lab) {
 /// With all data nodes above the high watermark, OpenSearch's next look at the disks blocks the creation of indices.
 fn the_status_shows_full_disks(lab: &Lab) {
     let marks = json!({"low": "900tb", "high": "900tb", "flood_stage": "1b"});
-    // Some versions lift the block at the look after that, although the disks are still full.
+    // Otherwise some versions lift the block again while the disks are still full.
     set_transient(lab, &json!({"cluster.blocks.create_index.auto_release": false}));
     set_transient(lab, &json!({"cluster.routing.allocation.disk": {"threshold_enabled": true, "watermark": marks}}));
     until("the block", Duration::from_mins(2), || {
